@@ -7,6 +7,7 @@
  */
 import { existsSync, mkdirSync } from "node:fs"
 import { join, resolve } from "node:path"
+import { exitOnSignals } from "../verify/harness/processes.js"
 import { rdkafkaPerformance, typescriptGenerator } from "./generator.js"
 import { failOver } from "./groups/fail-over.js"
 import { faultyNode } from "./groups/faulty-node.js"
@@ -27,7 +28,6 @@ import { parseOptions, usage, UsageError } from "./options.js"
 import { JavaClients } from "./ordinary/java-clients.js"
 import { shapeSyntax } from "./ordinary/shape.js"
 import { openOtherHost } from "./other-host.js"
-import { Processes } from "./processes.js"
 import { Profiler } from "./profile/profiler.js"
 import { plainTable, Samples } from "./report.js"
 import { type GroupName, groupNames, mainName, type Row, rows, rowsWith, selectRows } from "./rows.js"
@@ -87,42 +87,40 @@ async function main(): Promise<void> {
     )
   }
   let keep = () => {}
-  const processes = new Processes(() => keep())
+  exitOnSignals(() => keep())
   const known = rowsWith(options.names)
   // The main rows and those with large batches have their own generators.
   const needsGenerator = known.some(
     ({ row, isMain, group }) => selected.rows.has(row) && !isMain && group !== "large-batches",
   )
-  const program = await rdkafkaProgram(processes, work, needsGenerator ? options.generator : "typescript", say)
-  const generator = "path" in program ? rdkafkaPerformance(processes, program.path) : typescriptGenerator(processes)
+  const program = await rdkafkaProgram(work, needsGenerator ? options.generator : "typescript", say)
+  const generator = "path" in program ? rdkafkaPerformance(program.path) : typescriptGenerator()
   if ("missing" in program && needsGenerator)
     say(`load comes from bench/load-worker.ts, as there is no rdkafka_performance: ${program.missing}`)
-  const profiler = options.profiles ? await Profiler.open(processes, join(work, "profile"), selected.rows) : undefined
+  const profiler = options.profiles ? await Profiler.open(join(work, "profile"), selected.rows) : undefined
   const nodeOptions = profiler?.recorder.nodeOptions
   const own = ottla(build, {}, nodeOptions)
   const needsPeer = known.some(({ row, group }) => selected.rows.has(row) && group !== missionName)
-  const jars = await kafkaJars(processes, work, needsPeer ? options.peer : "none", say)
+  const jars = await kafkaJars(work, needsPeer ? options.peer : "none", say)
   const peer = "path" in jars ? kafka(jars.path) : undefined
   if ("missing" in jars && needsPeer && !options.profiles)
     say(`Ottla runs alone, as there is no Apache Kafka: ${jars.missing}`)
-  const drainProgram = await compiled(processes, work, join(root, "bench", "drain.c"))
+  const drainProgram = await compiled(work, join(root, "bench", "drain.c"))
   if ("missing" in drainProgram)
     say(`bench/load-worker.ts reads old records, which limits their rate: ${drainProgram.missing}`)
   const samples = new Samples()
   let otherHost: ReturnType<typeof openOtherHost> | undefined
-  const clientJars = async () =>
-    options.peer === "none" ? kafkaJars(processes, work, process.env.OTTLA_KAFKA, say) : jars
+  const clientJars = async () => (options.peer === "none" ? kafkaJars(work, process.env.OTTLA_KAFKA, say) : jars)
   const context: FullContext = {
-    latencyProgram: () => compiledWithRdkafka(processes, work, join(root, "bench", "mission", "latency.c"), say),
+    latencyProgram: () => compiledWithRdkafka(work, join(root, "bench", "mission", "latency.c"), say),
     ownCluster: ottlaCluster(build, nodeOptions),
-    java: new JavaClients(processes, clientJars, directory),
+    java: new JavaClients(clientJars, directory),
     seconds: options.seconds,
     onFinished: (name) => report(known.filter(({ row }) => row === name)),
-    processes,
     systems: peer === undefined ? [own] : [own, peer],
     clusters: [ottlaCluster(build, nodeOptions), ...("path" in jars ? [kafkaCluster(jars.path)] : [])],
     generator,
-    limits: await compiled(processes, work, join(root, "bench", "limits.c")),
+    limits: await compiled(work, join(root, "bench", "limits.c")),
     ...("path" in drainProgram && { drainProgram: drainProgram.path }),
     directory,
     quick: options.quick,

@@ -8,7 +8,6 @@ import { join } from "node:path"
 import { type Settings, settingsOf } from "../verify/harness/broker-process.js"
 import { freePort } from "../verify/harness/free-port.js"
 import { type Voter, voterSettings } from "../verify/harness/kafka-process.js"
-import { ProcessError } from "./processes.js"
 import {
   deletesSoon,
   formatKafka,
@@ -109,7 +108,7 @@ export class Cluster {
 
   server(nodeId: NodeId): Server {
     const server = this.#nodes.get(nodeId)
-    if (server === undefined) throw new ProcessError(`node ${nodeId} does not run`)
+    if (server === undefined) throw new Error(`node ${nodeId} does not run`)
     return server
   }
 

@@ -13,12 +13,10 @@ import type { Generator } from "./generator.js"
 import { settleDisk, warmMemory } from "../verify/harness/machine.js"
 import type { PhaseListener } from "./measure.js"
 import type { openOtherHost } from "./other-host.js"
-import type { Processes } from "./processes.js"
 import type { Samples } from "./report.js"
 import { host, type Server, type System } from "./systems.js"
 
 export interface Context {
-  readonly processes: Processes
   /** Ottla first, then Apache Kafka if it is available. */
   readonly systems: readonly System[]
   /** The same systems as clusters of three nodes. */

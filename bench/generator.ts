@@ -6,8 +6,9 @@
  * error.
  */
 import { fileURLToPath } from "node:url"
+import { run } from "../verify/harness/processes.js"
 import type { OtherHost } from "./other-host.js"
-import { ProcessError, type Processes } from "./processes.js"
+import { runLong, timeoutMs } from "./run.js"
 import { host } from "./systems.js"
 
 export interface Load {
@@ -58,7 +59,7 @@ export const rdkafkaDescription = {
   settings: `producer -a 1, with three brokers -a -1, ${producerSettings.join(" ")}; consumer -C -o beginning ${consumerSettings.join(" ")}`,
 }
 
-export function rdkafkaPerformance(processes: Processes, path: string): Generator {
+export function rdkafkaPerformance(path: string): Generator {
   const options = (settings: readonly string[]) => settings.flatMap((setting) => ["-X", setting])
   const common = ({ port, topic, records, tls }: Load) => [
     "-t",
@@ -72,8 +73,7 @@ export function rdkafkaPerformance(processes: Processes, path: string): Generato
   ]
   const result = (output: string, records: number, pattern: RegExp): LoadResult => {
     const match = pattern.exec(output)
-    if (match === null || Number(match[1]) !== records)
-      throw new ProcessError(`rdkafka_performance: ${output.slice(-2000)}`)
+    if (match === null || Number(match[1]) !== records) throw new Error(`rdkafka_performance: ${output.slice(-2000)}`)
     const seconds = Number(match[2]) / 1000
     return { rate: records / seconds, seconds }
   }
@@ -91,15 +91,13 @@ export function rdkafkaPerformance(processes: Processes, path: string): Generato
       ]
       // The program can exit with an error although all records were delivered: its threads share a counter without a
       // lock, and the count can then be too low by one.
-      const isDone = (output: string) =>
-        output.includes(`, ${load.records} delivered (`) && output.includes(", 0 failed)")
-      const output = await processes.run(path, args, { isDone })
-      return result(output, load.records, /, (\d+) delivered \(offset \d+, 0 failed\) in (\d+)ms/)
+      const { stdout, stderr } = await run(path, args, { timeoutMs })
+      return result(stdout + stderr, load.records, /, (\d+) delivered \(offset \d+, 0 failed\) in (\d+)ms/)
     },
     consume: async (load) => {
       const partitions = Array.from({ length: load.partitions }, (_, index) => ["-p", String(index)]).flat()
       const args = ["-C", ...common(load), ...partitions, "-o", "beginning", ...options(consumerSettings)]
-      const output = await processes.run(path, args)
+      const output = await runLong(path, args)
       return result(output, load.records, /% (\d+) messages \(\d+ bytes\) consumed in (\d+)ms/)
     },
   }
@@ -124,38 +122,38 @@ export interface WorkerTask {
 
 const workerPath = fileURLToPath(new URL("./load-worker.js", import.meta.url))
 
-function runOnHost(processes: Processes, otherHost: OtherHost | undefined, words: readonly string[]): Promise<string> {
+function runOnHost(otherHost: OtherHost | undefined, words: readonly string[]): Promise<string> {
   const [command, ...args] = [...(otherHost?.commandPrefix ?? []), ...words]
-  return processes.run(command!, args)
+  return runLong(command!, args)
 }
 
-async function runWorker(processes: Processes, task: WorkerTask): Promise<LoadResult> {
-  const output = await runOnHost(processes, task.otherHost, [process.execPath, workerPath, JSON.stringify(task)])
+async function runWorker(task: WorkerTask): Promise<LoadResult> {
+  const output = await runOnHost(task.otherHost, [process.execPath, workerPath, JSON.stringify(task)])
   return JSON.parse(output) as LoadResult
 }
 
-export function typescriptGenerator(processes: Processes): Generator {
+export function typescriptGenerator(): Generator {
   const partitions = (load: Load) => Array.from({ length: load.partitions }, (_, index) => index)
   return {
     name: "bench/load-worker.ts",
     settings:
       "one connection with 5 requests of 256 KiB in flight; it sends ready-made batches, so it costs less than a real client",
-    produce: (load) => runWorker(processes, { ...load, task: "produce", partitions: partitions(load) }),
-    consume: (load) => drain(processes, load),
+    produce: (load) => runWorker({ ...load, task: "produce", partitions: partitions(load) }),
+    consume: (load) => drain(load),
   }
 }
 
 /** Reads without decoding records. This measures how fast the broker can send, not how fast a client can process. */
-export function drain(processes: Processes, load: Load, tailBytes?: number): Promise<LoadResult> {
+export function drain(load: Load, tailBytes?: number): Promise<LoadResult> {
   const partitions = Array.from({ length: load.partitions }, (_, index) => index)
-  return runWorker(processes, { ...load, task: "drain", partitions, ...(tailBytes === undefined ? {} : { tailBytes }) })
+  return runWorker({ ...load, task: "drain", partitions, ...(tailBytes === undefined ? {} : { tailBytes }) })
 }
 
 /** Like `drain` for a whole topic, with less CPU. `program` is the compiled `drain.c`. */
-export async function drainInC(processes: Processes, program: string, load: Load): Promise<LoadResult> {
+export async function drainInC(program: string, load: Load): Promise<LoadResult> {
   const { otherHost, port, topic, partitions } = load
   const words = [program, otherHost?.brokerAddress ?? host, String(port), topic, String(partitions)]
-  const [records, seconds] = (await runOnHost(processes, otherHost, words)).split(" ").map(Number) as [number, number]
-  if (records !== load.records) throw new ProcessError(`${records} of ${load.records} records were read`)
+  const [records, seconds] = (await runOnHost(otherHost, words)).split(" ").map(Number) as [number, number]
+  if (records !== load.records) throw new Error(`${records} of ${load.records} records were read`)
   return { rate: records / seconds, seconds }
 }

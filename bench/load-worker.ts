@@ -8,7 +8,7 @@ import { batchRecordCount } from "../src/core/protocol/batch-header.js"
 import { WireClient } from "../verify/harness/wire-client.js"
 import { visitBatches } from "./fetched-batches.js"
 import type { LoadResult, WorkerTask } from "./generator.js"
-import { makeBatch } from "./make-batch.js"
+import { makeBatch } from "../verify/harness/make-batch.js"
 import { host as loopback } from "./systems.js"
 
 const requestsInFlight = 5

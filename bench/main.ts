@@ -11,6 +11,7 @@ const suites: Readonly<Record<string, () => Promise<unknown>>> = {
   clients: () => import("./clients/main.js"),
   commands: () => import("./commands/main.js"),
   http: () => import("./http/main.js"),
+  "large-cluster": () => import("./large-cluster/main.js"),
   postgres: () => import("./postgres/main.js"),
   queues: () => import("./queues/main.js"),
   regression: () => import("./regression/main.js"),

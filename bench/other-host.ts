@@ -2,7 +2,7 @@
  * Provides a second host for clients: a network namespace that is connected to this one by a virtual cable.
  *
  * A broker sees an address there that is not loopback, so Ottla sends with sendfile(2) as on a real network. The
- * namespace is removed when the benchmark exits, also because of a signal (see `processes.ts`).
+ * namespace is removed when the benchmark exits, also because of a signal.
  */
 import { NamespaceNetwork, namespacesArePossible } from "../compat/cluster/namespaces.js"
 

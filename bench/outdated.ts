@@ -18,7 +18,7 @@ const reportCommands = {
   "Waiting keys": "npm run bench -- queues keys",
   PostgreSQL: "npm run bench -- postgres",
   "Stream processing": "npm run bench -- streams",
-  "Large cluster": "npm run simulate -- --large",
+  "Large cluster": "npm run bench -- large-cluster",
 } as const
 
 export type ReportTitle = keyof typeof reportCommands

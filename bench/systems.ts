@@ -19,7 +19,6 @@ import {
   voterSettings,
 } from "../verify/harness/kafka-process.js"
 import { cpuSeconds, residentBytes } from "../verify/harness/machine.js"
-import { stop } from "./processes.js"
 
 export const host = "127.0.0.1"
 const pollEveryMs = 2
@@ -170,7 +169,7 @@ async function watchStart(
     port: broker.port,
     startMs: performance.now() - startedMs,
     startResidentBytes: residentBytes(broker.pid),
-    stop: () => stop(broker.child, "SIGTERM"),
+    stop: () => broker.end("SIGTERM").then(() => {}),
     kill: () => broker.kill(),
   }
 }

@@ -1,7 +1,7 @@
 /** Measures what an event costs. Bytes and CPU time depend far less on other programs than its duration does. */
 import { readFileSync } from "node:fs"
 import { cpuSeconds } from "../../verify/harness/machine.js"
-import { MiB } from "./aged-log.js"
+import { MiB } from "../../verify/harness/aged-log.js"
 
 export const ages = ["new", "aged"] as const
 export type Age = (typeof ages)[number]

@@ -13,7 +13,7 @@ import { buildBatch } from "../../src/core/protocol/record-batch.js"
 import { residentBytes, settleDisk } from "../../verify/harness/machine.js"
 import { until } from "../../verify/harness/until.js"
 import { host, ottla, type Server } from "../systems.js"
-import { AgedLog, MiB } from "./aged-log.js"
+import { AgedLog, MiB } from "../../verify/harness/aged-log.js"
 import { type Age, type Cost, usageOf } from "./cost.js"
 
 const topic = "events"

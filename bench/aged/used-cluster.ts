@@ -21,7 +21,7 @@ import { settleDisk } from "../../verify/harness/machine.js"
 import { until } from "../../verify/harness/until.js"
 import { Cluster, nodeIds, ottlaCluster } from "../clusters.js"
 import { host } from "../systems.js"
-import { AgedLog, batchesOf, checkpointOf, MiB, segmentSizes } from "./aged-log.js"
+import { AgedLog, batchesOf, checkpointOf, MiB, segmentSizes } from "../../verify/harness/aged-log.js"
 import { type Cost, usageOf } from "./cost.js"
 
 export const events = { topic: "events", partition: 0 } as const

@@ -2,11 +2,9 @@
 import type { WireClient } from "../../verify/harness/wire-client.js"
 import type { Cluster } from "../clusters.js"
 import type { RunContext } from "../context.js"
-import type { Processes } from "../processes.js"
 import type { Extras, Server } from "../systems.js"
 
 export interface Suite extends RunContext {
-  readonly processes: Processes
   /** The compiled `mission/latency.c`. */
   readonly latencyProgram: string
   /** The length of a window of the light stream. */

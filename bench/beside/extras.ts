@@ -3,16 +3,17 @@ import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { freePort } from "../../verify/harness/free-port.js"
-import { until } from "../../verify/harness/until.js"
-import { collect } from "../processes.js"
+import { start } from "../../verify/harness/processes.js"
+import { RunningTool } from "../../verify/harness/running-tool.js"
+import { runLong } from "../run.js"
 import { type Extras, host } from "../systems.js"
 import type { Suite } from "./contract.js"
 
 /** The key is RSA, which is common and has the most expensive handshake. */
-export async function tlsListener({ processes, directory }: Suite): Promise<Extras> {
+export async function tlsListener({ directory }: Suite): Promise<Extras> {
   const port = await freePort()
   const request = "req -x509 -newkey rsa:2048 -nodes -subj /CN=broker -keyout key.pem -out certificate.pem"
-  await processes.run("openssl", request.split(" "), { cwd: directory })
+  await runLong("openssl", request.split(" "), { cwd: directory })
   const keyStore = join(directory, `broker-${port}.pem`)
   const parts = ["key.pem", "certificate.pem"].map((name) => readFileSync(join(directory, name), "utf8"))
   writeFileSync(keyStore, parts.join(""))
@@ -23,11 +24,10 @@ export async function tlsListener({ processes, directory }: Suite): Promise<Extr
 }
 
 /** The store discards the objects, because a real one does not use the broker's disk. It ends with the benchmark. */
-export async function objectStore({ processes }: Suite): Promise<Extras> {
+export async function objectStore(): Promise<Extras> {
   const port = await freePort()
   const program = fileURLToPath(new URL("./discarding-store.js", import.meta.url))
-  const output = collect(processes.start(process.execPath, [program, String(port)]))
-  await until("the object store listens", () => output().includes("ready\n"))
+  await new RunningTool("the object store", start(process.execPath, [program, String(port)])).printed(/^ready$/m)
   const store = [
     "s3.bucket.name=events",
     "s3.region=us-east-1",

@@ -7,11 +7,12 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { parseArgs } from "node:util"
 import { machineLine } from "../../verify/harness/machine.js"
+import { exitOnSignals } from "../../verify/harness/processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { kafkaCluster, ottlaCluster } from "../clusters.js"
 import { UsageError } from "../options.js"
-import { Processes } from "../processes.js"
 import { peerFigure, Samples } from "../report.js"
+import { runLong } from "../run.js"
 import { occasionOn, storeFigures } from "../stored.js"
 import { kafka, ottla } from "../systems.js"
 import { compiledWithRdkafka, kafkaJars, type Tool } from "../tools.js"
@@ -99,7 +100,7 @@ async function main(): Promise<void> {
   if (values.beside !== undefined) builds.set(`Ottla in ${values.beside}`, resolve(values.beside))
   for (const root of builds.values())
     if (!existsSync(join(root, "dist", "ottla.js"))) throw new UsageError(`${root} has no dist/ottla.js`)
-  const processes = new Processes()
+  exitOnSignals()
   const work = resolve("bench", ".work")
   mkdirSync(work, { recursive: true })
   const suite: Suite = {
@@ -107,17 +108,16 @@ async function main(): Promise<void> {
     seconds: positive("seconds", values.seconds ?? String(windowSeconds)),
     scale: positive("scale", values.scale ?? "1"),
     warmsUp: !values["no-warm-up"],
-    latencyProgram: pathOf(await compiledWithRdkafka(processes, work, resolve("bench", "mission", "latency.c"), say)),
+    latencyProgram: pathOf(await compiledWithRdkafka(work, resolve("bench", "mission", "latency.c"), say)),
     directory: mkdtempSync(join(work, "beside-")),
     samples: new Samples(),
-    processes,
     say,
   }
   process.on("exit", () => rmSync(suite.directory, { recursive: true, force: true, maxRetries: 3 }))
   const node = values.node ?? process.execPath
-  const jars = await kafkaJars(processes, work, values.peer ?? process.env.OTTLA_KAFKA, say)
+  const jars = await kafkaJars(work, values.peer ?? process.env.OTTLA_KAFKA, say)
   const candidates = candidatesOf(suite, builds, node, jars)
-  const machine = machineLine(suite.directory, (await processes.run(node, ["--version"])).trim())
+  const machine = machineLine(suite.directory, (await runLong(node, ["--version"])).trim())
   print(`${machine}
 librdkafka sends ${light.rate} records/s to ${light.partitions} partitions. Latency is from the planned send to the consumer, in the worst window of ${suite.seconds} s. Figures are medians. The other work has the scale ${suite.scale}.
 

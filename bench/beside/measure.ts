@@ -109,7 +109,7 @@ export async function measureRow(
     onSite(suite, row, candidate, async (site) => {
       await site.client.createTopic(light.topic, lightPartitions)
       const bootstrap = `${host}:${site.server.port}`
-      await withClients(suite.processes, [suite.latencyProgram, bootstrap, ...args], async (send) => {
+      await withClients([suite.latencyProgram, bootstrap, ...args], async (send) => {
         const run = (): Promise<Figures> => runOnce(row, site, send, candidate.one.name === "ottla")
         if (suite.warmsUp) {
           await send(warmUp.rate, warmUp.seconds)

@@ -8,6 +8,7 @@ import { median } from "../../verify/harness/statistics.js"
 import { until } from "../../verify/harness/until.js"
 import { drain } from "../generator.js"
 import type { Outcome, Shape } from "../ordinary/shape.js"
+import { runLong } from "../run.js"
 import { host, type OttlaServer } from "../systems.js"
 import { removeTopic } from "../warm-brokers.js"
 import { type Beside, type Row, type Site, scaled } from "./contract.js"
@@ -63,15 +64,14 @@ const importWith =
 async function uncache(site: Site): Promise<void> {
   settleDisk(site.logDirectories)
   for (const name of segmentsOf(site))
-    await site.suite.processes.run("dd", [`if=${name}`, "iflag=nocache", "count=0"], { cwd: folderOf(site) })
+    await runLong("dd", [`if=${name}`, "iflag=nocache", "count=0"], { cwd: folderOf(site) })
   await sleep(freedMemoryMs)
 }
 
 async function replay(site: Site, beside: Beside): Promise<void> {
-  const { processes } = site.suite
   const load = { port: site.server.port, topic, partitions: 1, records: await fill(site), recordBytes }
   await uncache(site)
-  await beside(async () => rateOf({ ...load, ...(await drain(processes, load)) }))
+  await beside(async () => rateOf({ ...load, ...(await drain(load)) }))
 }
 
 const checkRate = "ottla.log.check.bytes.per.second"
@@ -151,7 +151,7 @@ function storm({ suite, extras }: Site, beside: Beside): Promise<void> {
   const program = fileURLToPath(new URL("./tls-clients.js", import.meta.url))
   const { port } = new URL(extras!.listeners![0]!)
   const args = ["-n", "19", process.execPath, program, port, String(scaled(suite, 1000))]
-  return beside(async () => 1000 * Number(await suite.processes.run("nice", args)))
+  return beside(async () => 1000 * Number(await runLong("nice", args)))
 }
 
 async function scrape({ suite, server, client }: Site, beside: Beside): Promise<void> {

@@ -6,8 +6,8 @@ import { SeededRandom } from "../../compat/random.js"
 import { succeeded } from "../../compat/upgrade/stage.js"
 import { heartbeatMsDefault } from "../../src/client/follow/events.js"
 import { Client } from "../../src/client/index.js"
+import { kill, start } from "../../verify/harness/processes.js"
 import { median } from "../../verify/harness/statistics.js"
-import { ProcessError, type Processes, stop } from "../processes.js"
 import { host } from "../systems.js"
 import type { Steps } from "./followers-worker.js"
 import { type Setup, shown, withBroker } from "./plain-programs.js"
@@ -52,7 +52,6 @@ type Kind = "followers" | "consumer"
 
 /** Runs a worker on a new topic. */
 async function withWorker<T>(
-  processes: Processes,
   bootstrap: string,
   kind: Kind,
   { keys, partitions }: Shape,
@@ -61,10 +60,10 @@ async function withWorker<T>(
   await using client = new Client({ bootstrap })
   const topic = `followed-${topics++}`
   succeeded(await client.admin().createTopics([{ name: topic, partitions }]))
-  const child = processes.start(process.execPath, [worker, kind, bootstrap, topic, `${keys}`], {
+  const child = start(process.execPath, [worker, kind, bootstrap, topic, `${keys}`], {
     stdio: ["ignore", "inherit", "inherit", "ipc"],
   })
-  const ended = once(child, "exit").then(([code]) => Promise.reject(new ProcessError(`${kind}: exit code ${code}`)))
+  const ended = once(child, "exit").then(([code]) => Promise.reject(new Error(`${kind}: exit code ${code}`)))
   const call = (async (...message: unknown[]) => {
     child.send(message)
     return (await Promise.race([once(child, "message"), ended]))[0]
@@ -72,19 +71,13 @@ async function withWorker<T>(
   try {
     return await work(call, client, topic)
   } finally {
-    await stop(child, "SIGKILL")
+    await kill(child)
   }
 }
 
 /** `afterLive` is what happens between the worker's live records and its end. */
-const run = <T>(
-  processes: Processes,
-  bootstrap: string,
-  kind: Kind,
-  shape: Shape,
-  afterLive: (call: Call) => Promise<T>,
-) =>
-  withWorker(processes, bootstrap, kind, shape, async (call, client, topic) => {
+const run = <T>(bootstrap: string, kind: Kind, shape: Shape, afterLive: (call: Call) => Promise<T>) =>
+  withWorker(bootstrap, kind, shape, async (call, client, topic) => {
     const sending = new AbortController()
     try {
       await call("start")
@@ -99,8 +92,8 @@ const run = <T>(
   })
 
 /** As many followers as the shape has keys return to one key. */
-export const measureCrowd = (processes: Processes, bootstrap: string, shape: Shape) =>
-  withWorker(processes, bootstrap, "followers", shape, async (call, client, topic) => {
+export const measureCrowd = (bootstrap: string, shape: Shape) =>
+  withWorker(bootstrap, "followers", shape, async (call, client, topic) => {
     const key = "crowded"
     const from = await client.position({ topic, key })
     const records = Array.from({ length: missedRecords }, (_, number) => ({ topic, key, value: numberedValue(number) }))
@@ -108,9 +101,9 @@ export const measureCrowd = (processes: Processes, bootstrap: string, shape: Sha
     return call("crowd", key, from, missedRecords)
   })
 
-export async function measureFollowers(processes: Processes, bootstrap: string, shape: Shape) {
-  const consumer = await run(processes, bootstrap, "consumer", shape, async () => ({}))
-  const followers = await run(processes, bootstrap, "followers", shape, async (call) => {
+export async function measureFollowers(bootstrap: string, shape: Shape) {
+  const consumer = await run(bootstrap, "consumer", shape, async () => ({}))
+  const followers = await run(bootstrap, "followers", shape, async (call) => {
     await call("leave")
     await sleep(awayMs)
     return { returnCores: await call("return", spreadMs, returnedMs) }
@@ -118,13 +111,13 @@ export async function measureFollowers(processes: Processes, bootstrap: string, 
   return { consumer, followers }
 }
 
-export async function followersText({ processes, directory, runs }: Setup): Promise<string> {
+export async function followersText({ directory, runs }: Setup): Promise<string> {
   const shape = { keys: 10_000, partitions: 12 }
   const all: Awaited<ReturnType<typeof measureFollowers>>[] = []
   const crowds: Awaited<ReturnType<typeof measureCrowd>>[] = []
   await withBroker(directory, async (port) => {
-    while (crowds.length < runs) crowds.push(await measureCrowd(processes, `${host}:${port}`, shape))
-    while (all.length < runs) all.push(await measureFollowers(processes, `${host}:${port}`, shape))
+    while (crowds.length < runs) crowds.push(await measureCrowd(`${host}:${port}`, shape))
+    while (all.length < runs) all.push(await measureFollowers(`${host}:${port}`, shape))
   })
   const [followers, consumers] = [all.map((each) => each.followers), all.map((each) => each.consumer)]
   const middle = <Key extends string>(of: readonly Record<NoInfer<Key>, number>[], key: Key): string =>

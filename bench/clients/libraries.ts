@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { isInstalled } from "../../compat/work.js"
-import type { Processes } from "../processes.js"
+import { runLong } from "../run.js"
 
 export const versions = {
   ottla: "",
@@ -50,7 +50,7 @@ export function install(modules: string, wanted: readonly Library[], say: (line:
   })
 }
 
-export async function runWorker(processes: Processes, args: readonly (string | number)[]): Promise<Result> {
-  const printed = await processes.run(process.execPath, [worker, ...args.map(String)])
+export async function runWorker(args: readonly (string | number)[]): Promise<Result> {
+  const printed = await runLong(process.execPath, [worker, ...args.map(String)])
   return JSON.parse(printed.split("\n").find((line) => line.startsWith('{"rate"'))!) as Result
 }

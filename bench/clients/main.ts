@@ -8,11 +8,11 @@
 import { readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { machineLine, settleDisk } from "../../verify/harness/machine.js"
+import { exitOnSignals } from "../../verify/harness/processes.js"
 import { awaitedId } from "../library-figures.js"
 import type { Medians } from "../report.js"
 import { occasionOn, storeReport } from "../stored.js"
 import { WireClient } from "../../verify/harness/wire-client.js"
-import { Processes } from "../processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { host, kafka, ottla, type System } from "../systems.js"
 import { kafkaJars } from "../tools.js"
@@ -39,13 +39,7 @@ const figures = new Map<string, Result[]>()
 const keyOf = (system: string, operation: string, recordBytes: number, library: string) =>
   [system, operation, recordBytes, library].join(" ")
 
-async function measure(
-  processes: Processes,
-  system: System,
-  runs: number,
-  present: readonly Library[],
-  modules: string,
-) {
+async function measure(system: System, runs: number, present: readonly Library[], modules: string) {
   const directory = join(work, "clients-data", system.name)
   rmSync(directory, { recursive: true, force: true })
   await system.prepare(directory)
@@ -59,15 +53,7 @@ async function measure(
           await admin.createTopic(topic, partitions)
           const count = Math.round(records / (slowerBy[library] ?? 1))
           for (const operation of operations) {
-            const result = await runWorker(processes, [
-              library,
-              operation,
-              server.port,
-              topic,
-              count,
-              recordBytes,
-              modules,
-            ])
+            const result = await runWorker([library, operation, server.port, topic, count, recordBytes, modules])
             if (run === 0) continue
             const key = keyOf(system.title, operation, recordBytes, library)
             figures.set(key, [...(figures.get(key) ?? []), result])
@@ -112,9 +98,9 @@ function table(systems: readonly System[], present: readonly Library[]): string 
   return lines.join("\n")
 }
 
-async function throughputSection(processes: Processes, systems: readonly System[], modules: string): Promise<string> {
+async function throughputSection(systems: readonly System[], modules: string): Promise<string> {
   const present = install(modules, libraries, say)
-  for (const system of systems) await measure(processes, system, runs, present, modules)
+  for (const system of systems) await measure(system, runs, present, modules)
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { version: string }
   const names = present.map((library) => `${library} ${versions[library] || version}`).join(", ")
   return `\`npm run bench -- clients\` measures TypeScript clients alternately, each in its own process, with one broker on the same machine. Figures are medians of ${runs} runs; broker and client are warm. There are ${partitions} partitions, and
@@ -132,13 +118,13 @@ function optionOf(name: string): string | undefined {
 }
 
 async function main(): Promise<void> {
-  const processes = new Processes()
+  exitOnSignals()
   const modules = join(work, "clients")
-  const setup = { processes, directory: join(work, "clients-data", "plain"), runs }
+  const setup = { directory: join(work, "clients-data", "plain"), runs }
   const dated = (text: string): string => `${text}\n\n${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.\n`
   const floods = async (): Promise<string> => {
-    const jars = await kafkaJars(processes, work, optionOf("--peer"), say)
-    return throughputSection(processes, [ottla(root), ...("path" in jars ? [kafka(jars.path)] : [])], modules)
+    const jars = await kafkaJars(work, optionOf("--peer"), say)
+    return throughputSection([ottla(root), ...("path" in jars ? [kafka(jars.path)] : [])], modules)
   }
   const figures: Record<string, Medians> = {}
   const awaited = async (): Promise<string> => {

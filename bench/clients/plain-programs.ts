@@ -8,13 +8,12 @@ import { settleDisk } from "../../verify/harness/machine.js"
 import { median } from "../../verify/harness/statistics.js"
 import { ownClients, withClients } from "../mission/clients.js"
 import type { Outcome } from "../ordinary/shape.js"
-import type { Processes } from "../processes.js"
 import { bullMqVersion, installBullMq, startRedis } from "../queues/redis.js"
+import { runLong } from "../run.js"
 import { host, ottla } from "../systems.js"
 import { type Library, versions } from "./libraries.js"
 
 export interface Setup {
-  readonly processes: Processes
   readonly directory: string
   readonly runs: number
 }
@@ -43,9 +42,9 @@ export async function withBroker<T>(directory: string, work: (port: number) => P
 }
 
 /** Runs the worker with the arguments of each column in turn. The first column also warms the broker. */
-async function compare({ processes, runs }: Setup, columns: Record<string, readonly unknown[]>): Promise<Table> {
+async function compare({ runs }: Setup, columns: Record<string, readonly unknown[]>): Promise<Table> {
   const figuresOf = async (name: string): Promise<Record<string, number>> =>
-    JSON.parse(/^\{.*/m.exec(await processes.run(process.execPath, [worker, ...columns[name]!.map(String)]))![0])
+    JSON.parse(/^\{.*/m.exec(await runLong(process.execPath, [worker, ...columns[name]!.map(String)]))![0])
   const names = Object.keys(columns)
   const rows = Object.keys(await figuresOf(names[0]!))
   const samples = names.map((): Record<string, number>[] => [])
@@ -65,14 +64,14 @@ async function compare({ processes, runs }: Setup, columns: Record<string, reado
 
 /** `first` has the rate of one caller with each library. */
 export async function awaitedSends(setup: Setup, libraries: readonly Library[], modules: string): Promise<Table> {
-  const { processes, directory, runs } = setup
-  const redisVersion = await installBullMq(processes)
+  const { directory, runs } = setup
+  const redisVersion = await installBullMq()
   const [ofRecords, ofJobs] = await withBroker(directory, async (port) => {
     const records = await compare(
       setup,
       Object.fromEntries(libraries.map((name) => [name, ["records", name, port, modules]])),
     )
-    const redis = await startRedis(processes, join(directory, "redis"))
+    const redis = await startRedis(join(directory, "redis"))
     const jobs = compare(setup, { ottla: ["jobs", "ottla", port], BullMQ: ["jobs", "bullMq", redis.port] })
     return [records, await jobs.finally(() => redis.kill())] as const
   })
@@ -100,14 +99,14 @@ async function fill(bootstrap: string, topics: readonly string[]): Promise<void>
   }
 }
 
-export async function partitionsText({ processes, directory, runs }: Setup): Promise<string> {
+export async function partitionsText({ directory, runs }: Setup): Promise<string> {
   const lines: string[] = []
   for (const partitions of [10, 1000, 10_000]) {
     const topics = Array.from({ length: partitions / partitionsPerTopic }, (_, index) => `topic-${index}`)
     const outcomes: Outcome[] = []
     await withBroker(directory, async (port) => {
       await fill(`${host}:${port}`, topics)
-      await withClients(processes, ownClients(`${host}:${port}`, topics), async (send) => {
+      await withClients(ownClients(`${host}:${port}`, topics), async (send) => {
         await send(rate, 20)
         while (outcomes.length < runs) outcomes.push(await send(rate, 5))
       })

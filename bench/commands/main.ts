@@ -8,9 +8,10 @@ import { SeededRandom } from "../../compat/random.js"
 import { locate } from "../../src/client/admin/positions.js"
 import { Client } from "../../src/client/index.js"
 import { endedChildrenCpuSeconds, machineLine, settleDisk } from "../../verify/harness/machine.js"
+import { exitOnSignals } from "../../verify/harness/processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { parseOptions } from "../options.js"
-import { Processes } from "../processes.js"
+import { runLong } from "../run.js"
 import { storeReport } from "../stored.js"
 import { deletesSoon, host, ottla } from "../systems.js"
 
@@ -73,7 +74,7 @@ const work = resolve("bench", ".work", "commands")
 const file = join(work, "orders.txt")
 rmSync(work, { recursive: true, force: true })
 mkdirSync(work, { recursive: true })
-const processes = new Processes()
+exitOnSignals()
 const server = await ottla(resolve(build), { settings: [deletesSoon] }).start(work)
 const bootstrap = `${host}:${server.port}`
 const admin = new Client({ bootstrap }).admin()
@@ -85,7 +86,7 @@ async function timed(command: string, IN: string, OUT: string, records: number, 
   settleDisk()
   const script = `ottla() { node "$MAIN" "$@"; }; set -o pipefail; ${command} | wc -l`
   const [beganMs, cpuBefore] = [performance.now(), endedChildrenCpuSeconds()!]
-  const printed = await processes.run("bash", ["-c", script], { env: { ...environment, IN, OUT } })
+  const printed = await runLong("bash", ["-c", script], { env: { ...environment, IN, OUT } })
   const taken = [(performance.now() - beganMs) / 1000, endedChildrenCpuSeconds()! - cpuBefore]
   const found = lines === undefined ? await recordsIn(OUT) : Number(printed.trim().split("\n").at(-1))
   if (found !== (lines ?? records)) throw new Error(`${command}: ${found} instead of ${lines ?? records}`)
@@ -128,7 +129,7 @@ try {
   await server.kill()
 }
 
-const kcatVersion = /Version (\S+)/.exec(await processes.run("kcat", ["-V"]))![1]
+const kcatVersion = /Version (\S+)/.exec(await runLong("kcat", ["-V"]))![1]
 const text = `\`npm run bench -- commands\` times whole processes, with their start, and checks the number of their records or rows. The records are keyed orders in JSON of about 160 bytes, in ${partitions} partitions of one Ottla broker. kcat ${kcatVersion} has its defaults, but sends idempotently, as Ottla does. Cells have the seconds, and in brackets those of the CPU. They are medians of ${runs} runs.
 
 ${machineLine(work)}, ${new Date().toISOString().slice(0, 10)}.

@@ -6,22 +6,18 @@
 import { once } from "node:events"
 import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
+import { kill, start } from "../../verify/harness/processes.js"
 import type { Context } from "../context.js"
 import { cpuSeconds } from "../../verify/harness/machine.js"
-import { ProcessError, type Processes, stop } from "../processes.js"
 import type { Server } from "../systems.js"
 import type { GroupEvent, GroupTask } from "./tasks.js"
 
 const workerPath = fileURLToPath(new URL("./worker.js", import.meta.url))
 const errorCharactersMax = 10_000
 
-/** Resolves when the process has ended. Errors: ProcessError with the output of the process. */
-export async function runGroupLoad(
-  processes: Processes,
-  task: GroupTask,
-  onEvent: (event: GroupEvent) => void = () => {},
-): Promise<void> {
-  const child = processes.start(process.execPath, ["--enable-source-maps", workerPath, JSON.stringify(task)])
+/** Resolves when the process has ended. Rejects with its output if it fails. */
+export async function runGroupLoad(task: GroupTask, onEvent: (event: GroupEvent) => void = () => {}): Promise<void> {
+  const child = start(process.execPath, ["--enable-source-maps", workerPath, JSON.stringify(task)])
   let errors = ""
   child.stderr!.setEncoding("utf8").on("data", (text: string) => {
     if (errors.length < errorCharactersMax) errors += text
@@ -30,9 +26,9 @@ export async function runGroupLoad(
   try {
     for await (const line of createInterface({ input: child.stdout! })) onEvent(JSON.parse(line) as GroupEvent)
     const [code, signal] = await ended
-    if (code !== 0) throw new ProcessError(`the load ${task.task} ended with ${signal ?? code}: ${errors.trim()}`)
+    if (code !== 0) throw new Error(`the load ${task.task} ended with ${signal ?? code}: ${errors.trim()}`)
   } finally {
-    await stop(child, "SIGKILL")
+    await kill(child)
   }
 }
 
@@ -54,7 +50,7 @@ export async function whileSteady(
   let before: number | undefined
   let endPhase: (() => void) | undefined
   let result: SteadyPart | undefined
-  await runGroupLoad(context.processes, task, (event) => {
+  await runGroupLoad(task, (event) => {
     onEvent(event)
     if (event.event === "steady") [before, endPhase] = [cpuSeconds(server.pid), context.onPhase?.({ row })]
     if (event.event !== "done") return

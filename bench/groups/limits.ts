@@ -8,11 +8,12 @@ import { once } from "node:events"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
+import { kill, start } from "../../verify/harness/processes.js"
 import { type Context, reportFailure, warm } from "../context.js"
 import { runGroupLoad } from "../group-load/start-worker.js"
 import { cpuSeconds, settleDisk, warmMemory, writeFile } from "../../verify/harness/machine.js"
-import { stop } from "../processes.js"
 import { quantile } from "../../verify/harness/statistics.js"
+import { runLong } from "../run.js"
 import { host } from "../systems.js"
 import { manyLoad } from "./latency.js"
 
@@ -67,17 +68,16 @@ function addTransfer({ samples }: Context, name: string, bytes: number, [seconds
 }
 
 /** Runs `limits.c` and returns the numbers that it prints. */
-async function inC({ processes, limits: program }: Context, ...args: readonly (string | number)[]): Promise<number[]> {
+async function inC({ limits: program }: Context, ...args: readonly (string | number)[]): Promise<number[]> {
   if ("missing" in program) throw new Missing(program.missing)
-  return (await processes.run(program.path, args.map(String))).trim().split(/\s+/).map(Number)
+  return (await runLong(program.path, args.map(String))).trim().split(/\s+/).map(Number)
 }
 
 async function socket(context: Context): Promise<void> {
-  const { processes } = context
   const bytes = sentBytes(context)
-  const sender = processes.start(process.execPath, [workerPath, "send", String(bytes)])
+  const sender = start(process.execPath, [workerPath, "send", String(bytes)])
   const [port] = (await once(sender.stdout!, "data")) as [Buffer]
-  const output = await processes.run(process.execPath, [workerPath, "receive", String(port).trim()])
+  const output = await runLong(process.execPath, [workerPath, "receive", String(port).trim()])
   const read = JSON.parse(output) as { bytes: number; seconds: number; cpu: number }
   addTransfer(context, "sink-node", read.bytes, [read.seconds, read.cpu])
   addTransfer(context, "write", bytes, await inC(context, "write", bytes))
@@ -128,15 +128,15 @@ async function many(context: Context): Promise<void> {
 }
 
 async function manyRecords(context: Context, name: string, program: string, firstArgument: string): Promise<void> {
-  const { processes, directory, samples, quick } = context
+  const { directory, samples, quick } = context
   const path = join(directory, name)
-  const server = processes.start(program, [firstArgument, String(manyLoad.groups), path])
+  const server = start(program, [firstArgument, String(manyLoad.groups), path])
   const add = (figure: string, value: number) => samples.add(`limits/${name}/${figure}`, "limit", value)
   try {
     const [port] = (await once(server.stdout!, "data")) as [Buffer]
     const task = { task: "bare-records", port: Number(port), ...manyLoad, steadySeconds: quick ? 3 : 6 } as const
     let before = 0
-    await runGroupLoad(processes, task, (event) => {
+    await runGroupLoad(task, (event) => {
       if (event.event === "steady") before = cpuSeconds(server.pid!) ?? 0
       if (event.event === "done") add("cores", ((cpuSeconds(server.pid!) ?? 0) - before) / event.seconds)
       if (event.event !== "latencies") return
@@ -145,7 +145,7 @@ async function manyRecords(context: Context, name: string, program: string, firs
       add("generator-cores", event.cores)
     })
   } finally {
-    await stop(server, "SIGKILL")
+    await kill(server)
     rmSync(path, { force: true })
   }
 }
@@ -159,7 +159,7 @@ interface Syncs {
 async function appendAndSync(context: Context, groupBytes: number, rounds: number): Promise<Syncs> {
   warmMemory(context.directory, groupBytes * rounds)
   const args = [workerPath, "sync", context.directory, ...[groupBytes, rounds].map(String)]
-  return JSON.parse(await context.processes.run(process.execPath, args)) as Syncs
+  return JSON.parse(await runLong(process.execPath, args)) as Syncs
 }
 
 async function syncs(context: Context): Promise<void> {

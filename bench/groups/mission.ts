@@ -73,14 +73,14 @@ export async function mission(context: MissionContext): Promise<void> {
   if (warm.length > 0) await measureWarm(context, warm, systems)
 }
 
-function drive(context: Context, nodes: Nodes, kind: Kind, work: (driven: Driven) => Promise<void>): Promise<void> {
+function drive(nodes: Nodes, kind: Kind, work: (driven: Driven) => Promise<void>): Promise<void> {
   const command = (kind === "own" && nodes.ownClients) || nodes.clients(kind === "highest" ? readingGroups : 0)
-  return withClients(context.processes, command, (send) => work({ ...nodes, send }))
+  return withClients(command, (send) => work({ ...nodes, send }))
 }
 
 function measureCold(context: MissionContext, load: Load, systems: readonly ThreeNodes[]): Promise<void> {
   return byTurns(context, load.row, systems, ({ open }) =>
-    open((nodes) => drive(context, nodes, kindOf(load), (driven) => measureRun(context, load, driven))),
+    open((nodes) => drive(nodes, kindOf(load), (driven) => measureRun(context, load, driven))),
   )
 }
 
@@ -98,7 +98,7 @@ function measureWarm(context: MissionContext, all: readonly Load[], systems: rea
 function measureKind(context: MissionContext, kind: Kind, all: readonly Load[], started: readonly Nodes[]) {
   const names = all.map(({ row }) => row)
   const open = (nodes: Nodes, ready: (driven: Driven) => Promise<void>): Promise<void> =>
-    drive(context, nodes, kind, async (driven) => {
+    drive(nodes, kind, async (driven) => {
       const text = await warm(context, warmUpPlans[kind], driven)
       context.say(text)
       for (const row of names) context.samples.addNote(row, text)

@@ -2,20 +2,15 @@
  * Reports how long a broker needs from the start of its process to the first Metadata response, and its memory use
  * then. `systems.ts` measures both. Ottla's first release starts in turn with the other systems.
  */
-import { join } from "node:path"
+import { buildRelease, releases } from "../../verify/promises/releases.js"
 import { type Context, alternate, onFreshServer, reportFailure } from "../context.js"
 import { inPhase } from "../measure.js"
-import { buildCommit, findCommit, releaseCommit } from "../regression/release.js"
 import { median } from "../../verify/harness/statistics.js"
 import { ottla, type System } from "../systems.js"
 
-async function lastRelease(context: Context): Promise<System[]> {
-  const { processes } = context
-  const root = process.cwd()
+async function firstRelease(context: Context): Promise<System[]> {
   try {
-    const hash = await findCommit(processes, root, releaseCommit)
-    const build = await buildCommit(processes, root, join(root, "bench", ".work"), hash)
-    return [{ ...ottla(build), title: "the first release" }]
+    return [{ ...ottla(await buildRelease(releases[0]!)), title: "the first release" }]
   } catch (error) {
     reportFailure(context, "start, the first release", error)
     return []
@@ -24,7 +19,7 @@ async function lastRelease(context: Context): Promise<System[]> {
 
 export async function start(context: Context): Promise<void> {
   const { samples } = context
-  const release = context.onPhase === undefined ? await lastRelease(context) : []
+  const release = context.onPhase === undefined ? await firstRelease(context) : []
   const run = async (system: System): Promise<void> => {
     // Reads the program into the page cache, and warms the memory that it takes.
     if (system.name === "ottla") await onFreshServer(context, system, async () => {})

@@ -151,12 +151,11 @@ function readerOf(
   reader: (typeof reads)[number]["reader"],
   load: Load,
 ): (() => Promise<LoadResult>) | undefined {
-  const { processes, drainProgram } = context
-  const headers = (whole: Load) =>
-    drainProgram === undefined ? drain(processes, whole) : drainInC(processes, drainProgram, whole)
+  const { drainProgram } = context
+  const headers = (whole: Load) => (drainProgram === undefined ? drain(whole) : drainInC(drainProgram, whole))
   switch (reader) {
     case "newest":
-      return () => drain(processes, load, recentBytes)
+      return () => drain(load, recentBytes)
     case "client":
       return () => context.generator.consume(load)
     case "headers":

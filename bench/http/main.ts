@@ -9,8 +9,9 @@ import { mkdirSync, readFileSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { fileURLToPath } from "node:url"
 import { machineLine } from "../../verify/harness/machine.js"
+import { exitOnSignals } from "../../verify/harness/processes.js"
+import { runLong } from "../run.js"
 import { storeReport } from "../stored.js"
-import { Processes } from "../processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { ottla, type OttlaServer, withCpu } from "../systems.js"
 
@@ -93,14 +94,14 @@ const root = process.cwd()
 const builds = beside === undefined ? [root] : [root, resolve(beside)]
 const work = join(root, "bench", ".work")
 const worker = fileURLToPath(new URL("./load-worker.js", import.meta.url))
-const processes = new Processes()
+exitOnSignals()
 
 const number = (value: number): string => Math.round(value).toLocaleString("en")
 const versionOf = (build: string): string => JSON.parse(readFileSync(join(build, "package.json"), "utf8")).version
 
 async function runOnce(server: OttlaServer, { args: [kind, ...rest], records = 1 }: Load): Promise<Measured> {
   const args = [worker, kind, server.httpPort, ...rest].map(String)
-  const { result, cpu = Number.NaN } = await withCpu(server, () => processes.run(process.execPath, args))
+  const { result, cpu = Number.NaN } = await withCpu(server, () => runLong(process.execPath, args))
   const line = result.split("\n").find((each) => each.startsWith("{"))!
   const { answered, seconds: took } = JSON.parse(line) as { answered: number; seconds: number }
   return { rate: (answered * records) / took, cpuMicros: (cpu * 1e6) / (answered * records) }

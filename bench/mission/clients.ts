@@ -6,8 +6,8 @@
  */
 import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
+import { kill, start } from "../../verify/harness/processes.js"
 import type { Outcome } from "../ordinary/shape.js"
-import { ProcessError, type Processes, stop } from "../processes.js"
 
 export type Rate = number | "highest"
 export type Command = readonly [program: string, ...args: string[]]
@@ -23,19 +23,14 @@ export const ownClients = (bootstrap: string, topics: readonly string[]): Comman
   ...topics,
 ]
 
-/** Errors: ProcessError, also from `send`. */
-export async function withClients(
-  processes: Processes,
-  [program, ...args]: Command,
-  work: (send: Send) => Promise<void>,
-): Promise<void> {
-  const child = processes.start(program, args, { stdio: ["pipe", "pipe", "inherit"] })
+export async function withClients([program, ...args]: Command, work: (send: Send) => Promise<void>): Promise<void> {
+  const child = start(program, args, { stdio: ["pipe", "pipe", "inherit"] })
   // `nextLine` reports that the program has ended.
   child.stdin!.on("error", () => {})
   const lines = createInterface({ input: child.stdout! })[Symbol.asyncIterator]()
   const nextLine = async (): Promise<string> => {
     const line = await lines.next()
-    if (line.done) throw new ProcessError("the clients ended with an error")
+    if (line.done) throw new Error("the clients ended with an error")
     return line.value
   }
   try {
@@ -45,6 +40,6 @@ export async function withClients(
       return JSON.parse(await nextLine()) as Outcome
     })
   } finally {
-    await stop(child, "SIGKILL")
+    await kill(child)
   }
 }

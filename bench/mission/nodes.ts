@@ -3,10 +3,10 @@ import { mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { freePort } from "../../verify/harness/free-port.js"
-import { until } from "../../verify/harness/until.js"
+import { start } from "../../verify/harness/processes.js"
+import { RunningTool } from "../../verify/harness/running-tool.js"
 import { type ClusterSystem, nodeIds } from "../clusters.js"
 import { type Context, onFreshCluster } from "../context.js"
-import { collect, ProcessError, stop } from "../processes.js"
 import type { Subject } from "../report.js"
 import { host } from "../systems.js"
 import { type Command, ownClients, unreadRecordsMax } from "./clients.js"
@@ -50,7 +50,7 @@ export function ottlaNodes(context: Context, system: ClusterSystem, latencyProgr
 
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url))
 
-export function modelNodes({ processes, directory }: Context): ThreeNodes {
+export function modelNodes({ directory }: Context): ThreeNodes {
   const node = process.execPath
   const title = "the model"
   const open: ThreeNodes["open"] = async (work) => {
@@ -60,23 +60,19 @@ export function modelNodes({ processes, directory }: Context): ThreeNodes {
     for (const _ of nodeIds) ports.push(String(await freePort()))
     const children = ports.map((port, index) => {
       const others = ports.filter((other) => other !== port)
-      return processes.start(node, [pathOf("./model-node.js"), join(folder, `journal-${index}`), port, ...others])
+      const args = [pathOf("./model-node.js"), join(folder, `journal-${index}`), port, ...others]
+      return new RunningTool("a node of the model", start(node, args))
     })
-    const outputs = children.map(collect)
     try {
-      await until("the nodes of the model listen", () => {
-        const ended = children.findIndex(({ exitCode }) => exitCode !== null)
-        if (ended >= 0) throw new ProcessError(`a node of the model has ended:\n${outputs[ended]!()}`)
-        return outputs.every((output) => output().includes("ready\n"))
-      })
+      await Promise.all(children.map((child) => child.printed(/^ready$/m)))
       const clients = (groups: number): Command => [
         node,
         pathOf("./model-clients.js"),
         ...[Math.max(groups, 1), unreadRecordsMax, ...ports].map(String),
       ]
-      await work({ subject: "limit", title, servers: children.map(({ pid }) => ({ pid: pid! })), clients })
+      await work({ subject: "limit", title, servers: children, clients })
     } finally {
-      await Promise.all(children.map((child) => stop(child, "SIGKILL")))
+      await Promise.all(children.map((child) => child.kill()))
       rmSync(folder, { recursive: true, force: true })
     }
   }

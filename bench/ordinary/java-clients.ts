@@ -6,7 +6,7 @@
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { createInterface } from "node:readline"
-import { ProcessError, type Processes } from "../processes.js"
+import { start } from "../../verify/harness/processes.js"
 import { host } from "../systems.js"
 import type { Tool } from "../tools.js"
 import { order } from "./orders.js"
@@ -26,12 +26,11 @@ export class JavaClients {
   readonly #programs = new Map<string, Program>()
 
   constructor(
-    private readonly processes: Processes,
     private readonly jars: () => Promise<Tool>,
     private readonly directory: string,
   ) {}
 
-  /** Errors of a run: ProcessError, also if Java or the jars are missing. */
+  /** A run rejects if Java or the jars are missing. */
   prepare({ kind, codec, partitions, amount, recordBytes }: Shape, topic: string, port: number): Run {
     const file = join(this.directory, "orders.jsonl")
     const values = Array.from({ length: Math.ceil(valuesBytes / recordBytes) }, (_, index) => order(index, recordBytes))
@@ -53,14 +52,14 @@ export class JavaClients {
     const line = await this.#programs.get(source)!.lines.next()
     if (!line.done) return line.value
     this.#programs.delete(source)
-    throw new ProcessError("the Java clients ended with an error")
+    throw new Error("the Java clients ended with an error")
   }
 
   async #start(source: string): Promise<Program> {
     const jars = await this.jars()
-    if ("missing" in jars) throw new ProcessError(`this load needs a JDK and Kafka's jars: ${jars.missing}`)
+    if ("missing" in jars) throw new Error(`this load needs a JDK and Kafka's jars: ${jars.missing}`)
     const args = [...javaOptions, "-cp", join(jars.path, "*"), join("bench", "ordinary", source)]
-    const { stdin, stdout } = this.processes.start("java", args, { stdio: ["pipe", "pipe", "inherit"] })
+    const { stdin, stdout } = start("java", args, { stdio: ["pipe", "pipe", "inherit"] })
     return { input: stdin!, lines: createInterface({ input: stdout! })[Symbol.asyncIterator]() }
   }
 }

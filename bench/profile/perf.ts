@@ -9,7 +9,8 @@ import { once } from "node:events"
 import { rmSync } from "node:fs"
 import { basename, join } from "node:path"
 import { createInterface } from "node:readline"
-import { ProcessError, type Processes, stop } from "../processes.js"
+import { kill, start } from "../../verify/harness/processes.js"
+import { runLong } from "../run.js"
 import { addTo, type Frame, type ProfileAt, type Recorder } from "./stacks.js"
 
 /** About 1,000 samples per second and core. Not exactly, so that they do not fall together with timers of 1 ms. */
@@ -23,13 +24,13 @@ const scriptOptions = ["script", "--no-inline", "-F", "comm,pid,tid,time,ip,sym,
 const symbolFileOf = (pid: number): string => `/tmp/perf-${pid}.map`
 
 /** Returns the reason if perf is missing or may not record the whole machine. */
-export async function perfRecorder(processes: Processes, folder: string): Promise<Recorder | { missing: string }> {
+export async function perfRecorder(folder: string): Promise<Recorder | { missing: string }> {
   const data = join(folder, "perf.data")
   const record = [...recordOptions, ...withoutCache, "-o", data]
   // perf would keep the data of an interrupted run under another name.
   rmSync(data, { force: true })
   try {
-    await processes.run("perf", [...record, "--", "true"])
+    await runLong("perf", [...record, "--", "true"])
   } catch (error) {
     return { missing: (error as Error).message.split("\n")[0]! }
   } finally {
@@ -41,18 +42,18 @@ export async function perfRecorder(processes: Processes, folder: string): Promis
     nodeOptions: ["--perf-basic-prof", "--interpreted-frames-native-stack"],
     start: async () => {
       // perf starts `cat` when it records, and ends when `cat` ends.
-      perf = processes.start("perf", [...record, "--", "cat"], { stdio: ["pipe", "pipe", "inherit"] })
+      perf = start("perf", [...record, "--", "cat"], { stdio: ["pipe", "pipe", "inherit"] })
       perf.stdin!.write("\n")
       await Promise.race([once(perf.stdout!, "data"), once(perf, "exit")])
     },
     finish: async (profileAt, brokerPids) => {
       perf.stdin!.end()
-      await stop(perf, "SIGINT")
+      await kill(perf, "SIGINT")
       try {
-        const script = processes.start("perf", [...scriptOptions, "-i", data], { stdio: ["ignore", "pipe", "inherit"] })
+        const script = start("perf", [...scriptOptions, "-i", data], { stdio: ["ignore", "pipe", "inherit"] })
         const ended = once(script, "close")
         await readPerfScript(createInterface({ input: script.stdout! }), profileAt, brokerPids)
-        if ((await ended)[0] !== 0) throw new ProcessError("perf script has failed")
+        if ((await ended)[0] !== 0) throw new Error("perf script has failed")
       } finally {
         for (const path of [data, ...[...brokerPids].map(symbolFileOf)]) rmSync(path, { force: true })
       }

@@ -8,7 +8,6 @@ import { mkdirSync, writeFileSync } from "node:fs"
 import { join, relative } from "node:path"
 import { childCommands, type ThreadTimes, threadTimes } from "../../verify/harness/machine.js"
 import type { PhaseListener } from "../measure.js"
-import type { Processes } from "../processes.js"
 import { flameGraph } from "./flame-graph.js"
 import { perfRecorder } from "./perf.js"
 import { type Recorder, RowProfile } from "./stacks.js"
@@ -40,9 +39,9 @@ export class Profiler {
   ) {}
 
   /** The flame graphs of the `selected` rows are written into `folder`. */
-  static async open(processes: Processes, folder: string, selected: ReadonlySet<string>): Promise<Profiler> {
+  static async open(folder: string, selected: ReadonlySet<string>): Promise<Profiler> {
     mkdirSync(folder, { recursive: true })
-    const perf = await perfRecorder(processes, folder)
+    const perf = await perfRecorder(folder)
     return new Profiler("missing" in perf ? v8Recorder(folder, perf.missing) : perf, folder, selected)
   }
 

@@ -5,9 +5,9 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { expect, expectEqual } from "../../compat/work.js"
 import { residentBytes, settleDisk } from "../../verify/harness/machine.js"
+import { start } from "../../verify/harness/processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { until } from "../../verify/harness/until.js"
-import type { Processes } from "../processes.js"
 import { type Job, type JobClient, jobClients, type JobSystem, uniqueName } from "./job-clients.js"
 import type { Progress } from "./job-worker.js"
 import type { JobServer } from "./redis.js"
@@ -22,7 +22,6 @@ const delayStep = 7919
 const settleMs = 2000
 
 export interface JobLoad {
-  readonly processes: Processes
   readonly system: JobSystem
   readonly server: JobServer
   readonly name: string
@@ -39,13 +38,14 @@ interface Workers {
   stop(): Promise<unknown>
 }
 
-async function startWorkers({ processes, system, server, name, concurrency }: JobLoad): Promise<Workers> {
+async function startWorkers({ system, server, name, concurrency }: JobLoad): Promise<Workers> {
   const args = [fileURLToPath(new URL("./job-worker.js", import.meta.url)), system, server.port, name, concurrency]
   const all: Progress[] = []
   const children = Array.from({ length: jobWorkers }, (_, at) =>
-    processes
-      .start(process.execPath, args.map(String), { stdio: ["ignore", "ignore", "inherit", "ipc"] })
-      .on("message", (progress: Progress) => void (all[at] = progress)),
+    start(process.execPath, args.map(String), { stdio: ["ignore", "ignore", "inherit", "ipc"] }).on(
+      "message",
+      (progress: Progress) => void (all[at] = progress),
+    ),
   )
   const awaitWorkers = (what: string, isSo: () => boolean): Promise<unknown> =>
     until(what, () => {

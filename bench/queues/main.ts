@@ -12,10 +12,10 @@ import { jars } from "../../compat/kafka.js"
 import { killUnderLoad } from "../../compat/share/kills.js"
 import { atEnd, endEverything, expect, repository } from "../../compat/work.js"
 import { machineLine } from "../../verify/harness/machine.js"
+import { exitOnSignals } from "../../verify/harness/processes.js"
 import { jobsId } from "../library-figures.js"
 import type { Medians } from "../report.js"
 import { occasionOn, storeReport } from "../stored.js"
-import { Processes } from "../processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { deletesSoon, kafka, ottla, type Server, type System } from "../systems.js"
 import { type Job, type JobSystem, prioritiesName, resultsName } from "./job-clients.js"
@@ -56,7 +56,7 @@ const settings = [
   "share.coordinator.state.topic.min.isr=1",
 ]
 const figures: Record<string, Medians> = {}
-const processes = new Processes(endEverything)
+exitOnSignals()
 
 const text = (value: number): string => (value >= 100 ? Math.round(value).toLocaleString("en") : value.toPrecision(3))
 
@@ -113,7 +113,7 @@ async function failOverText(folder: string): Promise<string> {
 
 const starts: Record<JobSystem, (directory: string, syncs: boolean) => Promise<JobServer>> = {
   ottla: (directory) => started(ottla(repository, { settings }), directory),
-  bullMq: (directory, syncs) => startRedis(processes, directory, syncs),
+  bullMq: (directory, syncs) => startRedis(directory, syncs),
 }
 
 /** Returns the medians of a figure, for Ottla and for BullMQ. */
@@ -128,7 +128,7 @@ async function measure<R>(
   for (let run = 0; run < times; run++)
     for (const system of ["ottla", "bullMq"] as const) {
       const server = await starts[system](mkdtempSync(join(folder, system)), syncs)
-      results[system].push(await load({ processes, system, server, name: "jobs", count, concurrency }))
+      results[system].push(await load({ system, server, name: "jobs", count, concurrency }))
       await server.kill()
       process.stderr.write(`${system}: ${JSON.stringify(results[system].at(-1))}\n`)
     }
@@ -139,7 +139,7 @@ async function measure<R>(
 const row = (work: string, medians: readonly number[]): string => `| ${work} | ${medians.map(text).join(" | ")} |`
 
 async function jobsText(folder: string): Promise<string> {
-  const redisVersion = await installBullMq(processes)
+  const redisVersion = await installBullMq()
   const ofBacklog = await measure(folder, backlog, backlogJobs, runs)
   const withDefaults = (await measure(folder, backlog, backlogJobs, runs, false))("jobsPerSecond")
   const ofUnique = await measure(folder, uniqueBacklog, backlogJobs, runs)
@@ -167,7 +167,7 @@ ${row("growth of the server's resident memory with the delayed jobs, MB", ofDela
 }
 
 async function prioritiesText(folder: string): Promise<string> {
-  const redisVersion = await installBullMq(processes)
+  const redisVersion = await installBullMq()
   const rate = async (name: string, more: (index: number) => Partial<Job>): Promise<number[]> =>
     (await measure(folder, (load) => backlog({ ...load, name }, more), backlogJobs, runs))("jobsPerSecond")
   const withTenants = (tenants: number): Promise<number[]> =>

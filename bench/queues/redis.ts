@@ -1,9 +1,10 @@
 /** Installs Debian's Redis and BullMQ into `bench/.work`, and starts Redis with a sync for each write. */
 import { existsSync, mkdirSync, readdirSync } from "node:fs"
 import { join } from "node:path"
-import { expect, freePort, repository, temporaryDirectory } from "../../compat/work.js"
-import { until } from "../../verify/harness/until.js"
-import { collect, type Processes, stop } from "../processes.js"
+import { freePort, repository, temporaryDirectory } from "../../compat/work.js"
+import { start } from "../../verify/harness/processes.js"
+import { RunningTool } from "../../verify/harness/running-tool.js"
+import { runLong } from "../run.js"
 import { host, type Server } from "../systems.js"
 
 export const bullMqVersion = "6.9.14"
@@ -23,34 +24,30 @@ function environment(): NodeJS.ProcessEnv {
 }
 
 /** Returns the version of Redis. */
-export async function installBullMq(processes: Processes): Promise<string> {
+export async function installBullMq(): Promise<string> {
   if (!existsSync(join(bullMqHome, "node_modules/bullmq"))) {
     mkdirSync(bullMqHome, { recursive: true })
     const flags = ["--ignore-scripts", "--no-audit", "--no-fund"]
-    await processes.run("npm", ["install", ...flags, "--prefix", ".", `bullmq@${bullMqVersion}`, "ioredis@6"], {
+    await runLong("npm", ["install", ...flags, "--prefix", ".", `bullmq@${bullMqVersion}`, "ioredis@6"], {
       cwd: bullMqHome,
     })
   }
   if (!existsSync(program)) {
     const cwd = temporaryDirectory("redis")
     const packages = ["redis-server", "redis-tools", "libatomic1", "libjemalloc2", "liblzf1"]
-    await processes.run("apt-get", ["download", ...packages], { cwd })
-    for (const file of readdirSync(cwd)) await processes.run("dpkg", ["-x", file, redisHome], { cwd })
+    await runLong("apt-get", ["download", ...packages], { cwd })
+    for (const file of readdirSync(cwd)) await runLong("dpkg", ["-x", file, redisHome], { cwd })
   }
-  return /v=(\S+)/.exec(await processes.run(program, ["--version"], { env: environment() }))![1]!
+  return /v=(\S+)/.exec(await runLong(program, ["--version"], { env: environment() }))![1]!
 }
 
 /** With `syncs`, Redis syncs each write. Its defaults only save a snapshot from time to time. */
-export async function startRedis(processes: Processes, dir: string, syncs = true): Promise<JobServer> {
+export async function startRedis(dir: string, syncs = true): Promise<JobServer> {
   mkdirSync(dir, { recursive: true })
   const port = await freePort()
   const settings = { bind: host, port, dir, ...(syncs && { appendonly: "yes", appendfsync: "always", save: "" }) }
   const args = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, String(value)])
-  const child = processes.start(program, args, { env: environment() })
-  const output = collect(child)
-  await until("Redis has started", () => {
-    expect(child.exitCode === null, `Redis has ended: ${output()}`)
-    return output().includes("Ready to accept")
-  })
-  return { pid: child.pid!, port, kill: () => stop(child, "SIGKILL") }
+  const redis = new RunningTool("Redis", start(program, args, { env: environment() }))
+  await redis.printed(/Ready to accept/)
+  return { pid: redis.pid, port, kill: () => redis.kill() }
 }

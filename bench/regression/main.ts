@@ -9,20 +9,20 @@ import { existsSync, mkdirSync, rmSync } from "node:fs"
 import { join, resolve } from "node:path"
 import { parseArgs } from "node:util"
 import { table } from "../../src/programs/command/text.js"
+import { exitOnSignals } from "../../verify/harness/processes.js"
 import { ottlaCluster } from "../clusters.js"
 import type { Context } from "../context.js"
 import { dataDirectory } from "../data-directory.js"
 import { typescriptGenerator } from "../generator.js"
 import { cpuSeconds, freeDiskBytes } from "../../verify/harness/machine.js"
 import { UsageError } from "../options.js"
-import { ProcessError, Processes } from "../processes.js"
 import { Samples } from "../report.js"
 import { median } from "../../verify/harness/statistics.js"
-import { lastRelease } from "../../verify/promises/releases.js"
+import { buildRelease, lastRelease } from "../../verify/promises/releases.js"
 import { ottla } from "../systems.js"
 import { checkCounts } from "./counts/check.js"
 import { type Costs, measurePair } from "./pair.js"
-import { buildCommit, findCommit } from "./release.js"
+import { findCommit } from "../../verify/promises/commits.js"
 import { diskBytesMax, type Row, rows } from "./rows.js"
 import { measureUntilDecided, medianRatio, type Pair, ratioOf, verdictOf } from "./verdict.js"
 
@@ -85,13 +85,12 @@ function readOptions(): Options {
   }
 }
 
-function contextOf(processes: Processes, build: string, directory: string): Context {
+function contextOf(build: string, directory: string): Context {
   mkdirSync(directory, { recursive: true })
   return {
-    processes,
     systems: [ottla(build)],
     clusters: [ottlaCluster(build)],
-    generator: typescriptGenerator(processes),
+    generator: typescriptGenerator(),
     limits: { missing: "the regression check measures no limits" },
     directory,
     quick: true,
@@ -127,13 +126,13 @@ function cells(pairs: readonly Pair[]): string[] {
 }
 
 /** Prints the table of the rows, and returns whether all have passed. */
-async function checkRows(options: Options, processes: Processes, data: string): Promise<boolean> {
-  if (freeDiskBytes(work) < diskBytesMax) throw new ProcessError(`${work} needs ${diskBytesMax / 1e9} GB of free disk`)
-  const hash = await findCommit(processes, root, options.against)
+async function checkRows(options: Options, data: string): Promise<boolean> {
+  if (freeDiskBytes(work) < diskBytesMax) throw new Error(`${work} needs ${diskBytesMax / 1e9} GB of free disk`)
+  const hash = await findCommit(root, options.against)
   const short = hash.slice(0, 7)
   say(`building ${short}`)
-  const release = contextOf(processes, await buildCommit(processes, root, work, hash), join(data, "release"))
-  const current = contextOf(processes, options.build, join(data, "current"))
+  const release = contextOf(await buildRelease(hash), join(data, "release"))
+  const current = contextOf(options.build, join(data, "current"))
   const rule = options.strict ? strictRule : usualRule
   const lines: string[][] = []
   const failed: string[] = []
@@ -161,21 +160,21 @@ async function main(): Promise<number> {
     return 0
   }
   const data = join(dataDirectory(work), "regression")
-  const processes = new Processes()
+  exitOnSignals()
   const removeData = (): void => rmSync(data, { recursive: true, force: true, maxRetries: 3 })
   removeData()
-  // This runs after the listener of `Processes`, which kills the brokers.
+  // This runs after the listener that kills the brokers.
   process.on("exit", removeData)
   const { build, "store-counts": store } = options
   const countsPass = !options.counts || (await checkCounts({ build, directory: join(data, countsName), store, say }))
-  const rowsPass = options.rows.length === 0 || (await checkRows(options, processes, data))
+  const rowsPass = options.rows.length === 0 || (await checkRows(options, data))
   return countsPass && rowsPass ? 0 : 1
 }
 
 try {
   process.exit(await main())
 } catch (error) {
-  if (!(error instanceof UsageError || error instanceof ProcessError)) throw error
-  say(error instanceof UsageError ? `${error.message}\n${usage}` : error.message)
-  process.exit(error instanceof UsageError ? 2 : 1)
+  if (!(error instanceof UsageError)) throw error
+  say(`${error.message}\n${usage}`)
+  process.exit(2)
 }

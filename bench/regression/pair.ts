@@ -11,7 +11,6 @@ import { partitions } from "../groups/stream.js"
 import { residentBytes } from "../../verify/harness/machine.js"
 import { type Flood, prepareFlood } from "../ordinary/flood.js"
 import { shapeOf } from "../ordinary/shape.js"
-import { ProcessError } from "../processes.js"
 import { type Server, withCpuOf } from "../systems.js"
 import type { Row } from "./rows.js"
 
@@ -50,7 +49,7 @@ export function measurePair(row: Row, first: Context, second: Context): Promise<
 }
 
 function costsOf(row: Row, { servers }: Target, cpuSeconds: number | undefined, seconds: number): Costs {
-  if (cpuSeconds === undefined) throw new ProcessError(`${row.name}: a broker ended during the measurement`)
+  if (cpuSeconds === undefined) throw new Error(`${row.name}: a broker ended during the measurement`)
   const gigabytes = (row.turnBytes * turnsOfEach) / 1e9
   const resident = servers.reduce((sum, { pid }) => sum + (residentBytes(pid) ?? Number.NaN), 0)
   return { "CPU-s/GB": cpuSeconds / gigabytes, "s/GB": seconds / gigabytes, "resident MB": resident / 1e6 }
@@ -104,5 +103,5 @@ function runLoad(row: Row, { context, load, flood }: Target): Promise<{ readonly
   const whole: Load = { ...load, records: row.turnBytes / row.recordBytes }
   if (flood !== undefined) return flood(load.port, whole)
   if (row.reads === undefined) return context.generator.produce(whole)
-  return drain(context.processes, whole, row.reads.storedBytes / load.partitions)
+  return drain(whole, row.reads.storedBytes / load.partitions)
 }

@@ -1,13 +1,13 @@
 /** Starts the application of the benchmark with Ottla's library or with Java's, and measures its process. */
-import { once } from "node:events"
 import { mkdirSync, rmSync } from "node:fs"
 import { delimiter, join } from "node:path"
-import { createInterface } from "node:readline"
 import { fileURLToPath } from "node:url"
 import { javaClassPath } from "../../compat/kafka.js"
 import { Skip } from "../../compat/work.js"
 import { anonymousBytes, cpuSeconds } from "../../verify/harness/machine.js"
-import { collect, ProcessError, type Processes } from "../processes.js"
+import { start } from "../../verify/harness/processes.js"
+import { RunningTool } from "../../verify/harness/running-tool.js"
+import { runLong } from "../run.js"
 
 export type Guarantee = "exactly_once" | "at_least_once"
 
@@ -51,7 +51,7 @@ export const ottlaLibrary = (nodeOptions: readonly string[]): Library => ({
 })
 
 /** Compiles `Application.java` into `work`. Returns the reason if Java or the jars are missing. */
-export async function javaLibrary(processes: Processes, root: string, work: string): Promise<Library | string> {
+export async function javaLibrary(root: string, work: string): Promise<Library | string> {
   let jars: string
   try {
     jars = await javaClassPath()
@@ -62,16 +62,15 @@ export async function javaLibrary(processes: Processes, root: string, work: stri
   const classes = join(work, "classes")
   mkdirSync(classes, { recursive: true })
   const source = join(root, "bench", "streams", "Application.java")
-  await processes.run("javac", ["-proc:none", "-cp", jars, "-d", classes, source])
+  await runLong("javac", ["-proc:none", "-cp", jars, "-d", classes, source])
   return { name: "Java", command: ["java", ...javaOptions, "-cp", [classes, jars].join(delimiter), "Application"] }
 }
 
 /**
  * Runs the application until it has processed its records and `meanwhile` has resolved, and then closes it. Times count
- * from the start of the process. Errors: ProcessError.
+ * from the start of the process.
  */
 export async function runApplication(
-  processes: Processes,
   { name, command: [program, ...args] }: Library,
   { work, bootstrap, id, guarantee, state, directory, warming, records, input, protocol }: Launch,
   meanwhile: (startMs: number) => Promise<void> = async () => {},
@@ -80,10 +79,10 @@ export async function runApplication(
   const ownWork = name === "Java" && work === "asynchronous" ? "stateless" : work
   const own = [ownWork, bootstrap, id, guarantee, state, directory, `${warming}`, `${records}`, input, protocol]
   const startMs = performance.now()
-  const child = processes.start(program, [...args, ...own], { stdio: "pipe", timeout: runMsMax, killSignal: "SIGKILL" })
-  const output = collect(child)
-  const ended = once(child, "close").then(([code, signal]) => {
-    if (code !== 0) throw new ProcessError(`${name} ended with ${signal ?? code}: ${output().slice(-2000)}`)
+  const child = start(program, [...args, ...own], { stdio: "pipe", timeout: runMsMax, killSignal: "SIGKILL" })
+  const tool = new RunningTool(name, child)
+  const ended = tool.ended().then((code) => {
+    if (code !== 0) throw new Error(`${name} ended with ${code ?? child.signalCode}: ${tool.lastLines}`)
   })
   const marks = {} as Record<MarkName, Mark>
   // The kernel has no peak of the memory without mapped files.
@@ -93,7 +92,8 @@ export async function runApplication(
   }
   const sampling = setInterval(sample, sampleEveryMs).unref()
   const done = new Promise<void>((resolve) =>
-    createInterface(child.stdout!).on("line", (line) => {
+    tool.onLine((line, stream) => {
+      if (stream !== "stdout") return
       sample()
       marks[line as MarkName] ??= {
         seconds: (performance.now() - startMs) / 1000,

@@ -11,9 +11,9 @@ import { kafkaVersion } from "../../compat/kafka.js"
 import { freePort } from "../../verify/harness/free-port.js"
 import { Client } from "../../src/client/index.js"
 import { machineLine } from "../../verify/harness/machine.js"
+import { exitOnSignals } from "../../verify/harness/processes.js"
 import { parseOptions, UsageError } from "../options.js"
 import { storeReport } from "../stored.js"
-import { Processes } from "../processes.js"
 import { median } from "../../verify/harness/statistics.js"
 import { deletesSoon, host, ottla } from "../systems.js"
 import { javaHeapMebibytes, javaLibrary, type Library, ottlaLibrary } from "./libraries.js"
@@ -96,7 +96,7 @@ async function main(): Promise<void> {
   const { names, quick, profiles } = options
   const runs = args.includes("--runs") ? options.runs : quick || profiles ? 1 : 3
   const share = quick ? 0.1 : 1
-  const processes = new Processes()
+  exitOnSignals()
   rmSync(work, { recursive: true, force: true })
   const directory = join(work, "broker")
   mkdirSync(directory, { recursive: true })
@@ -111,14 +111,14 @@ async function main(): Promise<void> {
   const bootstrap = `${host}:${server.port}`
   const client = new Client({ bootstrap })
   try {
-    const rows = rowsOf({ processes, client, bootstrap, work }, share)
+    const rows = rowsOf({ client, bootstrap, work }, share)
     const known = rows.map(({ name }) => name)
     const unknown = names.find((name) => !known.includes(name))
     if (unknown !== undefined) throw new UsageError(`there is no row ${unknown}. The rows are ${known.join(", ")}`)
     const isSelected = (name: string) => names.length === 0 || names.includes(name)
 
     const own = ottlaLibrary(profiles ? ["--cpu-prof", `--cpu-prof-dir=${work}`] : [])
-    const java = options.peer === "none" ? "not asked for" : await javaLibrary(processes, root, work)
+    const java = options.peer === "none" ? "not asked for" : await javaLibrary(root, work)
     if (typeof java === "string") say(`Java is not measured: ${java}`)
     const lines: string[] = []
     for (const row of rows)

@@ -2,7 +2,6 @@
 import { join } from "node:path"
 import type { Client } from "../../src/client/index.js"
 import { settleDisk } from "../../verify/harness/machine.js"
-import type { Processes } from "../processes.js"
 import { type Guarantee, type Launch, type Library, type Mark, runApplication } from "./libraries.js"
 import {
   type Check,
@@ -17,7 +16,6 @@ import {
 } from "./records.js"
 
 export interface Bench {
-  readonly processes: Processes
   readonly client: Client
   readonly bootstrap: string
   readonly work: string
@@ -66,7 +64,7 @@ export function inputsOf(share: number) {
 /** The share of the records that is processed before the measurement starts. */
 export const warmingShare = 0.4
 
-export function rowsOf({ processes, client, bootstrap, work }: Bench, share: number): Row[] {
+export function rowsOf({ client, bootstrap, work }: Bench, share: number): Row[] {
   const { events, visits, orders, rows, few, changelog } = inputsOf(share)
   const admin = client.admin()
   const written = new Set<Input>()
@@ -94,7 +92,7 @@ export function rowsOf({ processes, client, bootstrap, work }: Bench, share: num
     const warming = Math.round(records * warmingShare)
     const directory = join(work, "state")
     const launch: Launch = { protocol: "classic", ...given, bootstrap, id, directory, warming, records, input }
-    const marks = await runApplication(processes, library, launch, await meanwhile?.(output))
+    const marks = await runApplication(library, launch, await meanwhile?.(output))
     await verify(client, output, check)
     const [deleted] = await admin.deleteGroups([id])
     if (deleted?.error !== undefined) throw deleted.error

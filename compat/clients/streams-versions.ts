@@ -11,7 +11,7 @@ import type * as streamsLibrary from "../../src/streams/index.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { RunningTool } from "../../verify/harness/running-tool.js"
 import { eventually } from "../../verify/harness/until.js"
-import { buildRelease, importFrom, lastRelease, releases, runner } from "../../verify/promises/releases.js"
+import { buildRelease, importFrom, lastRelease, releases } from "../../verify/promises/releases.js"
 import type { Check } from "../check.js"
 import { javaClassPath, javaOptions } from "../kafka.js"
 import { flinkJars } from "../registry/libraries.js"
@@ -70,8 +70,8 @@ async function runJava({ bootstrap, registry, isDone }: Stage): Promise<void> {
 
 const libraries = {
   java: runJava,
-  "67cfb06": async (stage: Stage) => runOttla(await buildRelease(runner, releases[1]!), oldRow, stage),
-  "last-release": async (stage: Stage) => runOttla(await buildRelease(runner, lastRelease), oldRow, stage),
+  "67cfb06": async (stage: Stage) => runOttla(await buildRelease(releases[1]!), oldRow, stage),
+  "last-release": async (stage: Stage) => runOttla(await buildRelease(lastRelease), oldRow, stage),
   now: (stage: Stage) => runOttla(repository, newRow, stage),
 }
 
@@ -134,7 +134,7 @@ const earlyState: Check = {
   about: "state of 67cfb06 with codecs of the registry",
   needsBroker: false,
   async run() {
-    const program = join(await buildRelease(runner, releases[1]!), "dist/ottla.js")
+    const program = join(await buildRelease(releases[1]!), "dist/ottla.js")
     let broker = await BrokerProcess.start({ program, settings: brokerSettings })
     const upgrade = async (): Promise<void> => {
       await broker.stop()

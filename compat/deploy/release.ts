@@ -1,6 +1,6 @@
 /** Installs and upgrades the Helm chart on an API server, and stores the pods that Kubernetes would create. */
 import { join } from "node:path"
-import { findCommit } from "../../bench/regression/release.js"
+import { findCommit } from "../../verify/promises/commits.js"
 import { repository, runOk, temporaryDirectory } from "../work.js"
 import { type ApiServer, withApiServer } from "./api-server.js"
 import { namespace, objects, type PodSpec } from "./pods.js"
@@ -57,11 +57,7 @@ export const settingsOf = async (server: ApiServer): Promise<string> =>
 
 /** Unpacks the chart of a released commit, and returns its folder. */
 export async function releasedChart(release: string): Promise<string> {
-  const commit = await findCommit(
-    { run: (command, args) => runOk(command, args, { cwd: repository }) },
-    repository,
-    release,
-  )
+  const commit = await findCommit(repository, release)
   const folder = temporaryDirectory("chart")
   const archive = join(folder, "chart.tar")
   await runOk("git", ["archive", "-o", archive, `${commit}:deploy/helm`], { cwd: repository })

@@ -8,11 +8,11 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { transformSync } from "esbuild"
-import { findCommit } from "../../bench/regression/release.js"
+import { findCommit } from "../../verify/promises/commits.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { page } from "../../verify/harness/manual-pages.js"
 import { type Manual, manualRuns, writePrograms } from "../../verify/harness/manual-programs.js"
-import { lastRelease, runner, shortName } from "../../verify/promises/releases.js"
+import { lastRelease, shortName } from "../../verify/promises/releases.js"
 import type { Check } from "../check.js"
 import { passedTests } from "../clients/examples.js"
 import { clearProject, installPackage, runScript } from "../clients/packed.js"
@@ -34,7 +34,7 @@ const shownLinesMax = 80
 async function unpack(): Promise<void> {
   const archive = join(project, "release.tar")
   const paths = ["README.md", "docs", "examples", "package.json", "src", pageLists, ":!src/*.test.ts"]
-  const commit = await findCommit(runner, repository, lastRelease)
+  const commit = await findCommit(repository, lastRelease)
   for (const folder of [released, programs]) mkdirSync(folder)
   await runOk("git", ["archive", "--output", archive, commit, "--", ...paths], { cwd: repository })
   await runOk("tar", ["xf", archive], { cwd: released })

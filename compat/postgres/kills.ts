@@ -13,7 +13,7 @@ import { Client } from "../../src/client/index.js"
 import { postgres, type PostgresStore } from "../../src/client/postgres/index.js"
 import { RunningTool } from "../../verify/harness/running-tool.js"
 import { until } from "../../verify/harness/until.js"
-import { buildRelease, importFrom, releases, runner } from "../../verify/promises/releases.js"
+import { buildRelease, importFrom, releases } from "../../verify/promises/releases.js"
 import type { Check } from "../check.js"
 import { SeededRandom } from "../random.js"
 import { RestartableBroker } from "../restartable-broker.js"
@@ -224,7 +224,7 @@ class Service {
 }
 
 async function disturb(broker: RestartableBroker, server: PostgresServer): Promise<string> {
-  const old = await buildRelease(runner, releases.find((each) => each.startsWith("b8909f4"))!)
+  const old = await buildRelease(releases.find((each) => each.startsWith("b8909f4"))!)
   const oldPostgres = await importFrom<{ postgres: typeof postgres; tablesSql: string }>(old, "dist/postgres.mjs")
   const { Client: OldClient } = await importFrom<{ Client: typeof Client }>(old, "dist/client.mjs")
   await using client = new Client({ bootstrap: broker.bootstrap })

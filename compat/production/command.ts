@@ -3,7 +3,7 @@ import { randomInt } from "node:crypto"
 import { once } from "node:events"
 import { mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { buildRelease, lastRelease, runner } from "../../verify/promises/releases.js"
+import { buildRelease, lastRelease } from "../../verify/promises/releases.js"
 import { pythonWith } from "../clients/kafka-python.js"
 import { installPacked } from "../clients/packed.js"
 import { positive } from "../options.js"
@@ -31,7 +31,7 @@ export async function production(options: Readonly<Record<string, string>>): Pro
   const shop = temporaryDirectory("shop")
   const current = join(shop, "node_modules", "ottla")
   const [release, python, slowSyncs] = await Promise.all([
-    steps.includes("upgrade") ? buildRelease(runner, lastRelease) : undefined,
+    steps.includes("upgrade") ? buildRelease(lastRelease) : undefined,
     pythonWith("confluent_kafka", "confluent-kafka==2.16.2"),
     buildSlowSyncs(),
     installPacked("examples/shop", shop),

@@ -6,7 +6,7 @@ import { brokerPortStride } from "../../src/core/config/node-brokers.js"
 import { BrokerProcess, ownProgram } from "../../verify/harness/broker-process.js"
 import { freePortRange } from "../../verify/harness/free-port.js"
 import { type Voter, voterSettings } from "../../verify/harness/kafka-process.js"
-import { buildRelease, releases, runner } from "../../verify/promises/releases.js"
+import { buildRelease, releases } from "../../verify/promises/releases.js"
 import type { Check } from "../check.js"
 import { startKafka } from "../kafka.js"
 import { atEnd, expect, expectEqual, freePort, onPath, run, runOk, Skip, temporaryDirectory } from "../work.js"
@@ -120,7 +120,7 @@ async function inKafka(machines: Machines): Promise<void> {
 
 async function earlierFolders(): Promise<string> {
   const machines = await Machines.of(1)
-  await machines.run(2, write("old"), join(await buildRelease(runner, releases[1]!), "dist/ottla.js"))
+  await machines.run(2, write("old"), join(await buildRelease(releases[1]!), "dist/ottla.js"))
   await machines.run(2, (site) => site.nodes[0]!.printed(/outside log\.dirs/).then(() => read("old")(site)))
   renameSync(machines.path("data-1001"), machines.path(inside))
   await machines.run(2, read("old"))

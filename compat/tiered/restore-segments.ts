@@ -5,7 +5,7 @@
 import { once } from "node:events"
 import { connect, createServer } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
-import { makeBatch } from "../../bench/make-batch.js"
+import { makeBatch } from "../../verify/harness/make-batch.js"
 import { Client } from "../../src/client/index.js"
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { eventually } from "../../verify/harness/until.js"
@@ -15,7 +15,7 @@ import { Machines } from "../cluster/machines.js"
 import { expect, expectEqual, freePort } from "../work.js"
 import { S3Server } from "./s3-servers.js"
 import { succeeded } from "./succeeded.js"
-import { buildRelease, importFrom, releases, runner } from "../../verify/promises/releases.js"
+import { buildRelease, importFrom, releases } from "../../verify/promises/releases.js"
 
 const segments = 10_000
 const partitions = 20
@@ -43,7 +43,7 @@ async function allRemote(client: Client): Promise<string> {
 
 async function fill(s3: S3Server): Promise<void> {
   const settings = { ...s3.brokerSettings(), "remote.log.manager.task.interval.ms": "1000" }
-  const root = await buildRelease(runner, releases[1]!)
+  const root = await buildRelease(releases[1]!)
   const released = await importFrom<{ Client: typeof Client }>(root, "dist/client.mjs")
   const broker = await BrokerProcess.start({ program: `${root}/dist/ottla.js`, settings })
   const wire = await WireClient.connect({ host: "127.0.0.1", port: broker.port })

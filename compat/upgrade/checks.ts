@@ -5,15 +5,7 @@
  * the release did not close. Only the last release runs beside the current version: its nodes are upgraded one by one
  * while its client produces and consumes, and at the end they go back.
  */
-import {
-  buildRelease,
-  checkout,
-  importFrom,
-  lastRelease,
-  releases,
-  runner,
-  shortName,
-} from "../../verify/promises/releases.js"
+import { buildRelease, checkout, importFrom, lastRelease, releases, shortName } from "../../verify/promises/releases.js"
 import type { Check } from "../check.js"
 import { expect } from "../work.js"
 import { applicationData } from "./application-data.js"
@@ -101,7 +93,7 @@ async function upgradeTogether(old: Stage, now: Stage, load: Load): Promise<void
 
 async function upgradeFrom(release: string): Promise<string> {
   const isLast = release === lastRelease
-  const root = await buildRelease(runner, release)
+  const root = await buildRelease(release)
   const index = releases.indexOf(release)
   const kinds: Record<string, DataKind> = Object.assign({}, ...newKinds.slice(0, index + 1))
   await using cluster = await UpgradedCluster.create(index)

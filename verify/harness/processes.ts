@@ -1,5 +1,6 @@
 /** Runs other programs and creates temporary directories. Both are removed when this process ends. */
 import { type ChildProcess, type SpawnOptions, spawn } from "node:child_process"
+import { once } from "node:events"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join, resolve } from "node:path"
@@ -40,6 +41,15 @@ export function endEverything(): void {
 
 process.on("exit", endEverything)
 
+/** Lets a signal end this program like an exit, which ends everything. `onSignal` runs before. */
+export function exitOnSignals(onSignal?: () => void): void {
+  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
+    process.on(signal, () => {
+      onSignal?.()
+      process.exit(1)
+    })
+}
+
 export function temporaryDirectory(prefix: string): string {
   const path = mkdtempSync(join(tmpdir(), `ottla-${prefix}-`))
   if (process.env.OTTLA_COMPAT_KEEP !== "1") atEnd(() => rmSync(path, { recursive: true, force: true }))
@@ -54,6 +64,19 @@ export function start(command: string, args: readonly string[], options: SpawnOp
   return child
 }
 
+/** Sends the signal, and resolves when the process has ended. */
+export async function kill(child: ChildProcess, signal: NodeJS.Signals = "SIGKILL"): Promise<void> {
+  if (child.kill(signal)) await once(child, "exit")
+}
+
+export interface RunOptions {
+  readonly input?: string | Buffer
+  readonly cwd?: string
+  /** Added to the variables of this process. */
+  readonly env?: NodeJS.ProcessEnv
+  readonly timeoutMs?: number
+}
+
 export interface RunResult {
   readonly code: number
   readonly stdout: string
@@ -64,11 +87,7 @@ export interface RunResult {
 const outputBytesMax = 256 * 1024 * 1024
 
 /** Runs a program to its end. Rejects only if the program cannot be started or takes longer than `timeoutMs`. */
-export function run(
-  command: string,
-  args: readonly string[],
-  options: { input?: string | Buffer; cwd?: string; env?: Record<string, string>; timeoutMs?: number } = {},
-): Promise<RunResult> {
+export function run(command: string, args: readonly string[], options: RunOptions = {}): Promise<RunResult> {
   return new Promise((resolve, reject) => {
     const child = start(command, args, {
       cwd: options.cwd,
@@ -109,11 +128,7 @@ export function run(
 export const tail = (text: string, lines = 8): string => text.trimEnd().split("\n").slice(-lines).join("\n")
 
 /** Like `run`, but throws if the exit code is not 0, with the end of the output. Resolves with stdout. */
-export async function runOk(
-  command: string,
-  args: readonly string[],
-  options: Parameters<typeof run>[2] = {},
-): Promise<string> {
+export async function runOk(command: string, args: readonly string[], options: RunOptions = {}): Promise<string> {
   const result = await run(command, args, options)
   if (result.code !== 0) {
     throw new Error(`${command} ${args.join(" ")}: exit code ${result.code}\n${tail(result.stdout + result.stderr)}`)

@@ -1,9 +1,7 @@
 /** Lists the released commits, and builds them. */
 import { join } from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
-import type { Processes } from "../../bench/processes.js"
-import { buildCommit, findCommit } from "../../bench/regression/release.js"
-import { runOk } from "../harness/processes.js"
+import { buildCommit, findCommit } from "./commits.js"
 
 /** Oldest first. The hashes are complete, because git cannot fetch a short one. */
 export const releases: readonly string[] = [
@@ -24,18 +22,9 @@ export const checkout: string = fileURLToPath(new URL("../../..", import.meta.ur
 
 export const shortName = (release: string): string => release.slice(0, 7)
 
-const buildTimeoutMs = 600_000
-
-/** Runs git and the build of a release for a check. */
-export const runner: Pick<Processes, "run"> = {
-  run: (command, args, options) =>
-    runOk(command, args, { timeoutMs: buildTimeoutMs, ...(options as Parameters<typeof runOk>[2]) }),
-}
-
-/** Returns the root of the build. A commit that the clone lacks is fetched from origin. Errors: ProcessError. */
-export async function buildRelease(runner: Pick<Processes, "run">, release: string): Promise<string> {
-  const hash = await findCommit(runner, checkout, release)
-  return buildCommit(runner, checkout, join(checkout, "bench/.work"), hash)
+/** Returns the root of the build of a release, or of any other commit. One that the clone lacks is fetched. */
+export async function buildRelease(release: string): Promise<string> {
+  return buildCommit(checkout, join(checkout, "compat/.work"), await findCommit(checkout, release))
 }
 
 export const importFrom = <Module>(root: string, path: string): Promise<Module> =>

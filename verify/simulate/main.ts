@@ -1,7 +1,6 @@
 /**
  * `npm run simulate`: runs seeds of the simulated world, and prints which fail and how to repeat them. With
- * `--mutants`, it checks that the simulation or a named test finds each deliberate fault. With `--large`, it measures
- * a large cluster.
+ * `--mutants`, it checks that the simulation or a named test finds each deliberate fault.
  *
  * Seed and code determine a run: the same command shows the same run on any number of cores.
  */
@@ -11,7 +10,6 @@ import { parseArgs } from "node:util"
 import { loadBalancer } from "../../src/programs/node/parts/balancer.js"
 import { loadMirrorLinks } from "../../src/services/mirror/exact/links.js"
 import { cpuMs } from "../harness/thread-cpu.js"
-import { type LargeArguments, largeUsage, planOf, runLarge } from "../large-cluster/command.js"
 import { mutants } from "../mutants/mutants.js"
 import { inOrder, type JobAnswer, SeedProcess } from "./jobs.js"
 import { replay, runTask, type SeedReport, type SeedTask, seedWith, workloads } from "./seeds.js"
@@ -48,7 +46,7 @@ const failuresMaxDefault = 5
 const batchStackFrames = 3
 const jobsMax = 256
 
-const usage = `usage: npm run simulate -- [options]\n  --seed N          run one seed and print its options and trace hash\n  --seeds A-B       run all seeds from A to B\n  --seconds S       run seeds for S seconds of real time (default 10)\n  --from N          first seed of --seconds (default 1)\n  --cpu             measure --seconds in CPU time instead of real time\n  --double N        run N seeds twice and compare their traces\n  --workload NAME   one of: ${workloads.map(({ name }) => name).join(", ")} (default: all, in turn; with --seconds each for its share of the time)\n  --with WORDS      only seeds whose options contain the words, such as the name of a story\n  --mutants         check that each deliberate fault is found, by its named test or by a seed within --seconds (default 120); with --workload only its faults\n  --mutant WORDS    only mutants whose name contains the words\n  --failures N      stop after N failed seeds (default ${failuresMaxDefault})\n  --jobs N          number of seeds (or mutants) to run at the same time, each in its own process (default: number of cores)\n  --trace FILE      with --seed: write all events to a file\n${largeUsage}`
+const usage = `usage: npm run simulate -- [options]\n  --seed N          run one seed and print its options and trace hash\n  --seeds A-B       run all seeds from A to B\n  --seconds S       run seeds for S seconds of real time (default 10)\n  --from N          first seed of --seconds (default 1)\n  --cpu             measure --seconds in CPU time instead of real time\n  --double N        run N seeds twice and compare their traces\n  --workload NAME   one of: ${workloads.map(({ name }) => name).join(", ")} (default: all, in turn; with --seconds each for its share of the time)\n  --with WORDS      only seeds whose options contain the words, such as the name of a story\n  --mutants         check that each deliberate fault is found, by its named test or by a seed within --seconds (default 120); with --workload only its faults\n  --mutant WORDS    only mutants whose name contains the words\n  --failures N      stop after N failed seeds (default ${failuresMaxDefault})\n  --jobs N          number of seeds (or mutants) to run at the same time, each in its own process (default: number of cores)\n  --trace FILE      with --seed: write all events to a file\n`
 
 interface Totals {
   seeds: number
@@ -142,7 +140,7 @@ async function runAll(
 }
 
 async function main(): Promise<void> {
-  let values: Record<string, string | string[] | boolean | undefined>
+  let values: Record<string, string | boolean | undefined>
   try {
     values = parseArgs({
       options: {
@@ -159,12 +157,6 @@ async function main(): Promise<void> {
         cpu: { type: "boolean" },
         mutant: { type: "string" },
         mutants: { type: "boolean" },
-        large: { type: "boolean" },
-        brokers: { type: "string" },
-        scenario: { type: "string" },
-        restarts: { type: "string" },
-        set: { type: "string", multiple: true },
-        write: { type: "boolean" },
         help: { type: "boolean" },
       },
     }).values
@@ -176,13 +168,6 @@ async function main(): Promise<void> {
     process.stdout.write(usage)
     return
   }
-  if (values.large) {
-    const isKept = await runLarge(planOf(values as LargeArguments, fail), integer(text("seed") ?? "1", "seed"))
-    if (!isKept) process.exitCode = 1
-    return
-  }
-  for (const name of ["brokers", "scenario", "restarts", "set", "write"])
-    if (values[name] !== undefined) fail(`--${name} needs --large`)
   const jobsWanted = Math.min(jobsMax, Math.max(1, integer(text("jobs") ?? String(availableParallelism()), "jobs")))
   if (values.mutants || text("mutant") !== undefined) {
     await proveMutants(text("mutant") ?? "", text("workload"), integer(text("seconds") ?? "120", "seconds"), jobsWanted)

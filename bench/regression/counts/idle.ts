@@ -2,7 +2,6 @@
 import { closeSync, openSync, readdirSync, readSync } from "node:fs"
 import { setImmediate as nextTurn } from "node:timers/promises"
 import { hangMs } from "../../../verify/harness/until.js"
-import { ProcessError } from "../../processes.js"
 
 /** In one look, a thread can wake another one that was already seen asleep. */
 const quietLooks = 2
@@ -29,11 +28,11 @@ export class IdleWatch {
     )
   }
 
-  /** Resolves when no thread runs or waits for the disk. Errors: ProcessError. */
+  /** Resolves when no thread runs or waits for the disk. */
   async untilIdle(): Promise<void> {
     const endMs = performance.now() + hangMs
     for (let quiet = 0; quiet < quietLooks; quiet = this.#statFds.every(isAsleep) ? quiet + 1 : 0) {
-      if (performance.now() > endMs) throw new ProcessError(`the brokers were busy for ${hangMs} ms`)
+      if (performance.now() > endMs) throw new Error(`the brokers were busy for ${hangMs} ms`)
       await nextTurn()
     }
   }

@@ -1,7 +1,7 @@
 /** Counts the system calls and the instructions of all threads of a process with `perf stat`. */
 import { once } from "node:events"
 import { run, start } from "../../../verify/harness/processes.js"
-import { collect, ProcessError } from "../../processes.js"
+import { RunningTool } from "../../../verify/harness/running-tool.js"
 import type { Column, Counts } from "./columns.js"
 
 const columnByEvent: Readonly<Record<string, Column>> = {
@@ -28,19 +28,19 @@ export async function countableEvents(): Promise<string[]> {
   return events
 }
 
-/** Resolves when `perf` counts. The result stops it, and returns the counts. Errors: ProcessError. */
+/** Resolves when `perf` counts. The result stops it, and returns the counts. */
 export async function startPerfStat(pid: number, events: readonly string[]): Promise<() => Promise<Counts>> {
   if (events.length === 0) return async () => ({})
   // It counts while its command runs, and `cat` shows with an echo that it runs.
   const perf = start("perf", ["stat", "-x,", "-e", events.join(","), "-p", String(pid), "cat"])
-  const [output, closed] = [collect(perf), once(perf, "close")]
+  const tool = new RunningTool("perf stat", perf)
   perf.stdin!.on("error", () => {}).write("\n")
-  await Promise.race([once(perf.stdout!, "data"), closed])
+  await Promise.race([once(perf.stdout!, "data"), tool.ended()])
   return async () => {
     perf.stdin!.end()
-    await closed
-    const counts = parsePerfStat(output())
-    if (Object.keys(counts).length < events.length) throw new ProcessError(`perf stat has failed: ${output()}`)
+    await tool.ended()
+    const counts = parsePerfStat(tool.output)
+    if (Object.keys(counts).length < events.length) throw new Error(`perf stat has failed: ${tool.output}`)
     return counts
   }
 }

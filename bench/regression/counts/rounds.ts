@@ -6,7 +6,6 @@ import { buildBatch } from "../../../src/core/protocol/record-batch.js"
 import { hangMs } from "../../../verify/harness/until.js"
 import { type Address, BrokerError, versions, WireClient } from "../../../verify/harness/wire-client.js"
 import { order } from "../../ordinary/orders.js"
-import { ProcessError } from "../../processes.js"
 
 export interface Setup {
   readonly topic: string
@@ -55,7 +54,7 @@ function consumerOf(client: WireClient, { topic, consumer }: Setup): () => Promi
       if (hasSession) [sessionId, sessionEpoch, named] = [response.sessionId, sessionEpoch + 1, moved]
       if (moved.length > 0) return
     }
-    throw new ProcessError(`the consumer of ${topic} got no record`)
+    throw new Error(`the consumer of ${topic} got no record`)
   }
 }
 

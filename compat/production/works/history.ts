@@ -7,7 +7,7 @@
 import { readdirSync } from "node:fs"
 import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
-import { AgedLog, batchesOf, MiB } from "../../../bench/aged/aged-log.js"
+import { AgedLog, batchesOf, MiB } from "../../../verify/harness/aged-log.js"
 import type { Client } from "../../../src/client/index.js"
 import { buildBatch } from "../../../src/core/protocol/record-batch.js"
 import { eventually, until } from "../../../verify/harness/until.js"

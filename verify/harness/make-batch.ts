@@ -1,5 +1,5 @@
 /** Creates a batch of records that all have the same value. The value itself hardly compresses. */
-import { buildBatch } from "../src/core/protocol/record-batch.js"
+import { buildBatch } from "../../src/core/protocol/record-batch.js"
 
 export function makeBatch(records: number, recordBytes: number, timestamp = Date.now()): Buffer {
   const value = Buffer.from(Array.from({ length: recordBytes }, (_, index) => (index * 167 + (index >> 3)) & 0xff))

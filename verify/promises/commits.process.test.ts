@@ -4,10 +4,9 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { after, before, test } from "node:test"
 import { pathToFileURL } from "node:url"
-import { Processes } from "../processes.js"
-import { buildCommit, findCommit } from "./release.js"
+import { runOk } from "../harness/processes.js"
+import { buildCommit, findCommit } from "./commits.js"
 
-const processes = new Processes()
 const folder = mkdtempSync(join(tmpdir(), "ottla-release-"))
 const [origin, clone] = [join(folder, "origin"), join(folder, "clone")]
 const settings = ["user.name=test", "user.email=test@example.com", "commit.gpgsign=false"].flatMap((each) => [
@@ -15,7 +14,7 @@ const settings = ["user.name=test", "user.email=test@example.com", "commit.gpgsi
   each,
 ])
 const git = async (...args: string[]): Promise<string> =>
-  (await processes.run("git", [...settings, ...args], { cwd: origin })).trim()
+  (await runOk("git", [...settings, ...args], { cwd: origin })).trim()
 let oldHash = ""
 
 before(async () => {
@@ -33,11 +32,11 @@ before(async () => {
 after(() => rmSync(folder, { recursive: true, force: true }))
 
 test("a commit that a shallow clone lacks is fetched, and built with its own script", async () => {
-  assert.equal(await findCommit(processes, clone, oldHash), oldHash)
-  const build = await buildCommit(processes, clone, join(folder, "work"), oldHash)
+  assert.equal(await findCommit(clone, oldHash), oldHash)
+  const build = await buildCommit(clone, join(folder, "work"), oldHash)
   assert.equal(readFileSync(join(build, "built"), "utf8"), "old")
 })
 
 test("the error for a commit that cannot be fetched says what to do", async () => {
-  await assert.rejects(findCommit(processes, clone, "missing"), /does not have the commit missing.*--unshallow/)
+  await assert.rejects(findCommit(clone, "missing"), /does not have the commit missing.*--unshallow/)
 })

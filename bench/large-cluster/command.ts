@@ -1,18 +1,18 @@
 /**
- * `npm run simulate -- --large`: runs the large cluster at several sizes and prints the report.
+ * Runs the simulated large cluster at several sizes and prints the report.
  *
  * A run with the default sizes, scenarios and settings also writes the report to bench/RESULTS.md.
  */
 import { type ResourceLimits, Worker } from "node:worker_threads"
-import { machineLine } from "../harness/machine.js"
-import { storeReport } from "../../bench/stored.js"
+import { machineLine } from "../../verify/harness/machine.js"
+import { storeReport } from "../stored.js"
 import { configEntry } from "../../src/core/config/config-tables.js"
-import { measureController, type Work } from "./controller-alone.js"
-import { reportText } from "./report.js"
-import type { RunOptions, RunResult } from "./run.js"
-import { type ScenarioName, scenarioNames } from "./scenarios.js"
-import { brokersMax, brokersMin, plannedSize, sizeOf } from "./size.js"
-import type { WorkerMessage } from "./worker.js"
+import { measureController, type Work } from "../../verify/large-cluster/controller-alone.js"
+import { reportText } from "../../verify/large-cluster/report.js"
+import type { RunOptions, RunResult } from "../../verify/large-cluster/run.js"
+import { type ScenarioName, scenarioNames } from "../../verify/large-cluster/scenarios.js"
+import { brokersMax, brokersMin, plannedSize, sizeOf } from "../../verify/large-cluster/size.js"
+import type { WorkerMessage } from "../../verify/large-cluster/worker.js"
 
 const brokersDefault: readonly number[] = [plannedSize.brokers / 4, plannedSize.brokers]
 /** All nodes share one heap. With the usual young generation, garbage collection would be much more frequent. */
@@ -20,12 +20,13 @@ const resourceLimits: ResourceLimits = { maxYoungGenerationSizeMb: 384, maxOldGe
 
 const aloneBrokers = [15, 60, brokersMax]
 
-export const largeUsage = `  --large           run a large cluster through faults and print its figures; takes --seed and:
-    --brokers A,B     sizes, each from ${brokersMin} to ${brokersMax} (default ${brokersDefault})
-    --scenario A,B    some of: ${scenarioNames.join(", ")} (default: all)
-    --restarts N      end the rolling restart after N brokers (default: all)
-    --set NAME=VALUE  a setting of all nodes; may be repeated
-    --write           write bench/RESULTS.md although the run is not complete
+export const usage = `usage: npm run bench -- large-cluster [options]
+  --seed N          the seed of the simulation (default 1)
+  --brokers A,B     sizes, each from ${brokersMin} to ${brokersMax} (default ${brokersDefault})
+  --scenario A,B    some of: ${scenarioNames.join(", ")} (default: all)
+  --restarts N      end the rolling restart after N brokers (default: all)
+  --set NAME=VALUE  a setting of all nodes; may be repeated
+  --write           write bench/RESULTS.md although the run is not complete
 `
 
 /** The values of the command line. */
@@ -74,7 +75,10 @@ export function planOf(given: LargeArguments, fail: (message: string) => never):
 }
 
 function runInThread(options: RunOptions): Promise<RunResult> {
-  const worker = new Worker(new URL("./worker.js", import.meta.url), { workerData: options, resourceLimits })
+  const worker = new Worker(new URL("../../verify/large-cluster/worker.js", import.meta.url), {
+    workerData: options,
+    resourceLimits,
+  })
   return new Promise((resolve, reject) => {
     worker.on("error", reject)
     worker.on("message", (message: WorkerMessage) => {
@@ -95,7 +99,7 @@ export async function runLarge(plan: LargePlan, seed: number): Promise<boolean> 
     results.push(await runInThread({ size: sizeOf(count, restartsMax), seed, scenarios, settings }))
   const { maxRSS, userCPUTime, systemCPUTime } = process.resourceUsage()
   const origin = [
-    `- Command: \`npm run simulate -- ${process.argv.slice(2).join(" ")}\`, seed ${seed}`,
+    `- Command: \`${["npm run bench -- large-cluster", ...process.argv.slice(2)].join(" ")}\`, seed ${seed}`,
     `- Machine: ${machineLine(process.cwd())}`,
     `- Date: ${new Date().toISOString().slice(0, 10)}; ${((userCPUTime + systemCPUTime) / 1e6).toFixed(0)} s of CPU time, ${(maxRSS / 2 ** 20).toFixed(1)} GiB of memory`,
   ].join("\n")
