@@ -8,7 +8,7 @@
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { WireClient } from "../verify/harness/wire-client.js"
-import { Cluster, type ClusterSystem } from "./clusters.js"
+import { type ClusterSystem, type Servers, stopTogether } from "./clusters.js"
 import type { Generator } from "./generator.js"
 import { settleDisk, warmMemory } from "../verify/harness/machine.js"
 import type { PhaseListener } from "./measure.js"
@@ -59,7 +59,7 @@ export function warm(context: Context, bytes: number): void {
 }
 
 /** V8 writes a profile only at a clean stop. Otherwise the faster way is enough. */
-const end = (context: RunContext, brokers: Pick<Server, "stop" | "kill">): Promise<void> =>
+const end = (context: RunContext, brokers: Record<"stop" | "kill", () => Promise<unknown>>): Promise<unknown> =>
   context.onPhase === undefined ? brokers.kill() : brokers.stop()
 
 /** Starts a new broker for `work`. Afterwards, also after an error, stops it and deletes its data. */
@@ -90,22 +90,21 @@ export async function onFreshServer(
 export async function onFreshCluster(
   context: RunContext,
   system: ClusterSystem,
-  work: (cluster: Cluster, client: WireClient) => Promise<void>,
+  work: (cluster: Servers, client: WireClient) => Promise<void>,
 ): Promise<void> {
   const directory = join(context.directory, `${system.name}-cluster`)
   rmSync(directory, { recursive: true, force: true })
-  await system.prepare(directory)
-  const cluster = new Cluster(system, directory)
+  const cluster = await system.create({ home: directory })
   try {
     await cluster.start()
-    const client = await WireClient.connect({ host, port: cluster.ports[0]! })
+    const client = await WireClient.connect(cluster.node(1).address)
     try {
       await work(cluster, client)
     } finally {
       client.close()
     }
   } finally {
-    await end(context, cluster)
+    await end(context, { kill: () => cluster.kill(), stop: () => stopTogether(cluster) })
     rmSync(directory, { recursive: true, force: true })
     settleDisk()
   }

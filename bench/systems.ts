@@ -10,6 +10,7 @@ import { closeSync, mkdirSync, openSync, readFileSync, writeFileSync } from "nod
 import { join } from "node:path"
 import { formatProperties } from "../src/core/config/properties.js"
 import { type Settings, type BrokerOptions, BrokerProcess, settingsOf } from "../verify/harness/broker-process.js"
+import type { NodeProcess } from "../verify/harness/cluster.js"
 import { freePort } from "../verify/harness/free-port.js"
 import {
   KafkaProcess,
@@ -23,17 +24,13 @@ import { cpuSeconds, residentBytes } from "../verify/harness/machine.js"
 export const host = "127.0.0.1"
 const pollEveryMs = 2
 
-export interface Server {
+export interface Server extends NodeProcess {
   readonly pid: number
   readonly port: number
   /** Time from the start of the process to the first Metadata response that contains a broker. */
   readonly startMs: number
   /** Resident memory at that time; undefined without /proc. */
   readonly startResidentBytes: number | undefined
-  /** Stops the broker cleanly. */
-  stop(): Promise<void>
-  /** Kills the broker like `kill -9`. */
-  kill(): Promise<void>
 }
 
 export interface OttlaServer extends Server {
@@ -65,12 +62,12 @@ export interface System<S extends Server = Server> {
 }
 
 /** The settings and the data of a node are in its folder. */
-export function writeSettings(folder: string, settings: Settings): void {
+function writeSettings(folder: string, settings: Settings): void {
   mkdirSync(folder, { recursive: true })
   writeFileSync(join(folder, "server.properties"), formatProperties({ "log.dirs": join(folder, "data"), ...settings }))
 }
 
-export const portIn = (folder: string): number =>
+const portIn = (folder: string): number =>
   Number(/^listeners=PLAINTEXT.*?:(\d+)/m.exec(readFileSync(join(folder, "server.properties"), "utf8"))![1])
 
 /** Starts the build in `root`. */
@@ -79,10 +76,10 @@ export async function startBuild(
   directory: string,
   options: BrokerOptions & { readonly port: number },
 ): Promise<OttlaServer> {
-  const [program, httpPort] = [join(root, "dist", "ottla.js"), await freePort()]
+  const [program, httpPort] = [join(root, "dist", "ottla.js"), options.httpPort ?? (await freePort())]
   const all = { ...options, program, host, httpPort, dataDirectory: join(directory, "data") }
   const server = await watchStart(directory, (spawn) => new BrokerProcess({ ...all, spawn }))
-  return { ...server, httpPort, url: `http://${host}:${httpPort}` }
+  return Object.assign(server, { httpPort, url: `http://${host}:${httpPort}` })
 }
 
 /** `nodeOptions` and `node`: the options and the program of Node.js for the broker. */
@@ -139,8 +136,8 @@ export function kafka(jars: string, extras: Extras = {}): System {
     title: `Apache Kafka ${kafkaVersion}`,
     with: (other) => kafka(jars, other),
     prepare: async (directory) => {
-      const own = { nodeId: 1, port: await freePort(), controllerPort: await freePort() }
-      const settings = { ...voterSettings(own, [own], extras.listeners), ...singleNodeSettings }
+      const own = voterSettings(await freePort(), await freePort(), extras.listeners)
+      const settings = { ...own, ...singleNodeSettings }
       await formatKafka(jars, directory, { ...settings, ...settingsOf(extras.settings ?? []) })
     },
     start: (directory) => {
@@ -169,7 +166,14 @@ async function watchStart(
     port: broker.port,
     startMs: performance.now() - startedMs,
     startResidentBytes: residentBytes(broker.pid),
-    stop: () => broker.end("SIGTERM").then(() => {}),
+    get isAlive() {
+      return broker.isAlive
+    },
+    get output() {
+      return readFileSync(logPath, "utf8")
+    },
+    expectAlive: () => broker.expectAlive(),
+    stop: async () => void (await broker.end("SIGTERM")),
     kill: () => broker.kill(),
   }
 }

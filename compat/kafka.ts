@@ -227,15 +227,20 @@ export async function startKafka(
     isForOttla = false,
   }: { readonly port?: number | undefined; readonly nodeId?: number; readonly isForOttla?: boolean } = {},
 ): Promise<KafkaProcess> {
-  const own = { nodeId, port: port ?? (await freePort()), controllerPort: await freePort() }
-  const config = join(dataDirectory, "..", `kafka-${own.port}.properties`)
-  const all = { ...voterSettings(own, [own]), ...singleNodeSettings, "log.dirs": dataDirectory, ...settings }
+  const ownPort = port ?? (await freePort())
+  const config = join(dataDirectory, "..", `kafka-${ownPort}.properties`)
+  const all = {
+    ...voterSettings(ownPort, await freePort(), [], nodeId),
+    ...singleNodeSettings,
+    "log.dirs": dataDirectory,
+    ...settings,
+  }
   writeFileSync(config, formatProperties(all))
   const options = { jars: await jars(), javaOptions: ["-Xms256m", ...javaOptions.slice(1)], config }
   const clusterId = Buffer.from(randomBytes(8).toString("hex")).toString("base64url")
   if (!existsSync(join(dataDirectory, "meta.properties")))
     await KafkaProcess.format(options, clusterId, isForOttla ? [`--release-version=${ownRelease}`] : [])
-  const broker = new KafkaProcess(options, own.port)
+  const broker = new KafkaProcess(options, ownPort)
   await untilResponds(broker)
   return broker
 }

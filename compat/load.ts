@@ -101,7 +101,8 @@ export async function createLedgers(
   partitions: number,
   valueBytes: number,
 ): Promise<PartitionLedger[]> {
-  await client.createTopic(topic, partitions, { "segment.bytes": "1048576" })
+  // With these, segments begin and deleted files disappear between two crashes.
+  await client.createTopic(topic, partitions, { "segment.bytes": "1048576", "file.delete.delay.ms": "100" })
   const create = async (_: unknown, partition: number): Promise<PartitionLedger> =>
     new PartitionLedger(partition, partition % 2 === 1 ? await client.producerId() : undefined, valueBytes)
   return Promise.all(Array.from({ length: partitions }, create))

@@ -4,13 +4,10 @@
  * The next leader is paused for the last records, so the third replica must truncate. That one is the active
  * controller, because an election in the quorum would hide the rest.
  */
-import { readFileSync } from "node:fs"
-import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { succeeded } from "../../compat/upgrade/stage.js"
 import type { Admin } from "../../src/client/index.js"
 import { eventually, until } from "../../verify/harness/until.js"
-import { type NodeId, nodeIds } from "../clusters.js"
 import { type Cost, usageOf } from "./cost.js"
 import { coordinatorTopics, events, type UsedCluster } from "./used-cluster.js"
 
@@ -20,7 +17,7 @@ const missedRecords = 5
 const missedEveryMs = 20
 const attemptsMax = 3
 
-async function assign(admin: Admin, replicas: readonly NodeId[]): Promise<void> {
+async function assign(admin: Admin, replicas: readonly number[]): Promise<void> {
   const places = topics.map((topic) => ({ topic, partition: 0 }))
   succeeded(await admin.alterPartitionReassignments(places.map((place) => ({ ...place, replicas }))))
   await until(`node ${replicas[0]} leads, and all are in sync`, async () => {
@@ -30,18 +27,19 @@ async function assign(admin: Admin, replicas: readonly NodeId[]): Promise<void> 
   })
 }
 
-function truncations(cluster: UsedCluster, nodeId: NodeId): number {
-  const lines = readFileSync(join(cluster.directory, `node-${nodeId}`, "server.log"), "utf8").split("\n")
+function truncations({ servers }: UsedCluster, nodeId: number): number {
+  const lines = servers.node(nodeId).process.output.split("\n")
   return lines.filter((line) => line.includes("truncated") && line.includes(`${events.topic}-0`)).length
 }
 
 /** The usage is that of the two other nodes until the end of each gap. Rejects if no attempt has a truncation. */
 export async function failOver(cluster: UsedCluster): Promise<Record<"producer" | "commit" | "transaction", Cost>> {
+  const { servers } = cluster
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     await using client = cluster.connect()
     const admin = client.admin()
-    const third = (await admin.describeQuorum()).leaderId as NodeId
-    const [leader, next] = nodeIds.filter((id) => id !== third) as [NodeId, NodeId]
+    const third = (await admin.describeQuorum()).leaderId
+    const [leader, next] = servers.nodes.map(({ id }) => id).filter((id) => id !== third) as [number, number]
     await assign(admin, [leader, next, third])
     const [plain, transactional] = [client.producer({ linger: 0 }), client.producer({ transactionalId: "shop" })]
     const writes = [
@@ -54,20 +52,20 @@ export async function failOver(cluster: UsedCluster): Promise<Record<"producer" 
     for (const write of writes.toReversed()) await eventually<unknown>("a write before the kill", write)
 
     const truncationsBefore = truncations(cluster, third)
-    const others = [cluster.server(next), cluster.server(third)]
-    process.kill(cluster.server(next).pid, "SIGSTOP")
+    const others = [servers.node(next).process, servers.node(third).process]
+    process.kill(servers.node(next).process.pid, "SIGSTOP")
     for (let sent = 0; sent < missedRecords; sent++)
       await Promise.all([unreplicated.send(record), sleep(missedEveryMs)])
-    await cluster.kill([leader])
+    await servers.node(leader).kill()
     const [killedMs, before] = [performance.now(), usageOf(others)]
-    process.kill(cluster.server(next).pid, "SIGCONT")
+    process.kill(servers.node(next).process.pid, "SIGCONT")
     const gaps = writes.map(async (write) => {
       await eventually<unknown>("a write after the kill", write)
       return { value: performance.now() - killedMs, ...usageOf(others, before) }
     })
     const [producer, commit, transaction] = (await Promise.all(gaps)) as [Cost, Cost, Cost]
     const hasTruncated = truncations(cluster, third) > truncationsBefore
-    await cluster.start()
+    await servers.start()
     if (hasTruncated) return { producer, commit, transaction }
   }
   throw new Error(`no follower has truncated its log in ${attemptsMax} fail-overs`)

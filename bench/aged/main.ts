@@ -9,6 +9,7 @@ import { join } from "node:path"
 import { parseArgs } from "node:util"
 import { machineLine } from "../../verify/harness/machine.js"
 import { exitOnSignals } from "../../verify/harness/processes.js"
+import { stopTogether } from "../clusters.js"
 import { storeReport } from "../stored.js"
 import { median } from "../../verify/harness/statistics.js"
 import { dataDirectory } from "../data-directory.js"
@@ -77,9 +78,9 @@ if (parts.includes("cluster")) {
   firstStart = `The first start on such files as a killed Ottla 0.4 leaves, until the state logs are compacted: ${shown(value / 1000)} s, and for each node ${shown(readMiB / 3)} MiB read and ${shown(cpuMs / 3000)} s of CPU.\n`
   await alternate(async (age) => {
     const cluster = clusters[age]
-    await cluster.start()
+    await cluster.servers.start()
     const costs = { ...(await failOver(cluster)), restore: await cluster.restore() }
-    await cluster.stop()
+    await stopTogether(cluster.servers)
     return costs
   })
 }

@@ -4,7 +4,7 @@
  * The history is first written as a version without early compaction would leave it. The nodes then compact it, so
  * what stays is the product's decision. At last each state log grows again, to its size just before a compaction.
  */
-import { appendFileSync, readdirSync } from "node:fs"
+import { readdirSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
 import { succeeded } from "../../compat/upgrade/stage.js"
@@ -17,10 +17,11 @@ import { Client } from "../../src/client/index.js"
 import { isControlBatch, isTransactionalBatch } from "../../src/core/protocol/batch-header.js"
 import { buildBatch } from "../../src/core/protocol/record-batch.js"
 import { changelogSegmentBytes } from "../../src/streams/runtime/changelog-segments.js"
+import { type Settings, settingsOf } from "../../verify/harness/broker-process.js"
+import { nodeCount } from "../../verify/harness/cluster.js"
 import { settleDisk } from "../../verify/harness/machine.js"
 import { until } from "../../verify/harness/until.js"
-import { Cluster, nodeIds, ottlaCluster } from "../clusters.js"
-import { host } from "../systems.js"
+import { logDirectoriesOf, ottlaCluster, type Servers, stopTogether } from "../clusters.js"
 import { AgedLog, batchesOf, checkpointOf, MiB, segmentSizes } from "../../verify/harness/aged-log.js"
 import { type Cost, usageOf } from "./cost.js"
 
@@ -36,37 +37,44 @@ const historyCommits = 3600 * commitsPerSecond
 /** One check of the cleaner rolls a segment, and the next one compacts it. */
 const lateCommits = (2 * defaultCleanerSettings.backoffMs * commitsPerSecond) / 1000
 
-export class UsedCluster extends Cluster {
-  static async create(directory: string): Promise<UsedCluster> {
-    const cluster = new UsedCluster(ottlaCluster(process.cwd()), directory)
-    await cluster.system.prepare(directory)
+export class UsedCluster {
+  /** The nodes get them at their next start. */
+  #settings: Settings = {}
+
+  private constructor(
+    readonly servers: Servers,
+    private readonly directory: string,
+  ) {}
+
+  static async create(home: string): Promise<UsedCluster> {
+    const servers = await ottlaCluster(process.cwd()).create({
+      home,
+      optionsOf: () => ({ settings: cluster.#settings }),
+    })
+    const cluster: UsedCluster = new UsedCluster(servers, home)
     cluster.#set("offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
     cluster.#set("group.initial.rebalance.delay.ms=0", "ottla.log.check.bytes.per.second=0", "log.cleaner.enable=false")
-    await cluster.start()
+    await servers.start()
     const client = cluster.connect()
-    const hasAll = async () => (await client.admin().describeCluster()).brokers.length === nodeIds.length
+    const hasAll = async () => (await client.admin().describeCluster()).brokers.length === nodeCount
     await until("all brokers are ready", hasAll)
     succeeded(await client.admin().createTopics([events.topic, "views"].map((name) => ({ name, partitions: 1 }))))
     const views = Array.from({ length: 100 }, (_, page) => ({ topic: "views", key: `/products/${page}`, value: "x" }))
     await client.producer().sendAll([...views, { ...events, value: "first", timestamp: Date.now() - 86_400_000 }])
     await cluster.restore()
     await client.close()
-    await cluster.stop()
+    await stopTogether(servers)
     return cluster
   }
 
-  get #bootstrap(): string {
-    return this.ports.map((port) => `${host}:${port}`).join(",")
-  }
-
   connect(): Client {
-    return new Client({ bootstrap: this.#bootstrap, logger: {} })
+    return new Client({ bootstrap: this.servers.bootstrap, logger: {} })
   }
 
   /** Runs the stream application in a new process, until it has its counters. */
   async restore(): Promise<Cost> {
     const program = fileURLToPath(new URL("./counters.js", import.meta.url))
-    return JSON.parse(await runOk(process.execPath, [program, this.#bootstrap]))
+    return JSON.parse(await runOk(process.execPath, [program, this.servers.bootstrap]))
   }
 
   /** `scale`: how full the topic's segment is. Returns the cost of the first start and of compacting the history. */
@@ -91,7 +99,7 @@ export class UsedCluster extends Cluster {
 
     this.#set("log.cleaner.enable=true", "log.cleaner.backoff.ms=1000", "log.cleaner.min.cleanable.ratio=1")
     const beganMs = performance.now()
-    await this.start()
+    await this.servers.start()
     const untilAll = (what: string, logs: typeof states, holds: (folder: string, endOffset: number) => boolean) =>
       until(what, () => logs.every(({ folders, endOffset }) => folders.every((folder) => holds(folder, endOffset))))
     // The segment of the changelog ends with its next record.
@@ -101,8 +109,8 @@ export class UsedCluster extends Cluster {
     )
     await this.#allowCompaction()
     await untilAll("the history is compacted", states, (folder, end) => checkpointOf(folder, cleanerOffsetFile)! >= end)
-    const cost = { value: performance.now() - beganMs, ...usageOf(this.servers) }
-    await this.stop()
+    const cost = { value: performance.now() - beganMs, ...usageOf(this.servers.processes) }
+    await stopTogether(this.servers)
 
     // Without compaction, each run meets the same sizes.
     this.#set("log.cleaner.enable=false")
@@ -122,7 +130,7 @@ export class UsedCluster extends Cluster {
     const admin = client.admin()
     const isInSync = async (): Promise<boolean> =>
       (await admin.describeTopics(stateTopics)).every(
-        (topic) => topic.error === undefined && topic.partitions[0]!.isr.length === nodeIds.length,
+        (topic) => topic.error === undefined && topic.partitions[0]!.isr.length === nodeCount,
       )
     await until("the state logs are in sync", isInSync)
     for (const key of ["first", "second"]) {
@@ -134,11 +142,10 @@ export class UsedCluster extends Cluster {
   }
 
   #foldersOf(topic: string): string[] {
-    return this.logDirectories.map((directory) => join(directory, `${topic}-0`))
+    return logDirectoriesOf(this.servers).map((directory) => join(directory, `${topic}-0`))
   }
 
   #set(...settings: string[]): void {
-    for (const data of this.logDirectories)
-      appendFileSync(join(data, "../server.properties"), `${settings.join("\n")}\n`)
+    this.#settings = { ...this.#settings, ...settingsOf(settings) }
   }
 }

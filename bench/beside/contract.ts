@@ -1,6 +1,6 @@
 /** Defines a row of the suite, and what it gets. */
 import type { WireClient } from "../../verify/harness/wire-client.js"
-import type { Cluster } from "../clusters.js"
+import type { Servers } from "../clusters.js"
 import type { RunContext } from "../context.js"
 import type { Extras, Server } from "../systems.js"
 
@@ -19,7 +19,7 @@ export interface Site {
   readonly suite: Suite
   /** In a cluster, the first node. */
   readonly server: Server
-  readonly cluster?: Cluster
+  readonly cluster?: Servers
   readonly extras?: Extras
   readonly client: WireClient
   readonly logDirectories: readonly string[]

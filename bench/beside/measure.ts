@@ -8,7 +8,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { settleDisk } from "../../verify/harness/machine.js"
 import { until } from "../../verify/harness/until.js"
-import type { ClusterSystem } from "../clusters.js"
+import { type ClusterSystem, logDirectoriesOf } from "../clusters.js"
 import { onFreshCluster, onFreshServer } from "../context.js"
 import { type Send, unreadRecordsMax, withClients } from "../mission/clients.js"
 import type { Outcome } from "../ordinary/shape.js"
@@ -56,7 +56,7 @@ async function runOnce(row: Row, site: Site, send: Send, hasProbe: boolean): Pro
     settleDisk(logDirectories)
     // The preparation may have moved leaders, or left work in the broker.
     await send(light.rate, settleSeconds)
-    const probed = hasProbe ? (site.cluster?.servers ?? [site.server]) : []
+    const probed = hasProbe ? (site.cluster?.processes ?? [site.server]) : []
     const switchProbes = (): Promise<Pauses[]> => Promise.all(probed.map((server) => switchProbe(suite, server)))
     await switchProbes()
     const working = work()
@@ -84,7 +84,7 @@ async function onSite(
   const own = { ...suite, directory: mkdtempSync(join(suite.directory, "site-")) }
   if (row.needsCluster)
     return onFreshCluster(own, candidate.three, (cluster, client) =>
-      work({ suite, cluster, client, server: cluster.server(1), logDirectories: cluster.logDirectories }),
+      work({ suite, cluster, client, server: cluster.node(1).process, logDirectories: logDirectoriesOf(cluster) }),
     )
   const ofRow = await row.extras?.(suite)
   const extras = { ...ofRow, settings: [deletesSoon, ...(ofRow?.settings ?? [])] }

@@ -59,7 +59,7 @@ export const segmentsOf = (site: Site): string[] => readdirSync(folderOf(site)).
 
 /** Waits until no broker has an open file of the topic without a name. Such a file still has its space. */
 export async function untilFreed({ cluster, server }: Site): Promise<void> {
-  for (const { pid } of cluster?.servers ?? [server])
+  for (const { pid } of cluster?.processes ?? [server])
     await until("the deleted files are closed", async () => {
       const descriptors = await readdir(`/proc/${pid}/fd`).catch((): string[] => [])
       const paths = await Promise.all(descriptors.map((fd) => readlink(`/proc/${pid}/fd/${fd}`).catch(() => "")))

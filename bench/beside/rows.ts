@@ -175,7 +175,7 @@ async function catchUp(site: Site, beside: Beside): Promise<void> {
   const hasBrokers = (count: number): Promise<boolean> =>
     until(`${count} brokers serve`, async () => (await client.metadata([])).brokers.length === count, { everyMs: 10 })
   await client.createTopic(topic, 1)
-  await cluster!.stop([3])
+  await cluster!.node(3).stop()
   await hasBrokers(2)
   const count = await fill(site)
   await beside(async () => {
@@ -183,7 +183,7 @@ async function catchUp(site: Site, beside: Beside): Promise<void> {
     const copied = hasBrokers(3).then(() =>
       timedRate(count, () => client.untilServed([{ name: topic, partitions: 1 }], { inSync: true, everyMs: 50 })),
     )
-    return (await Promise.all([copied, cluster!.start([3])]))[0]
+    return (await Promise.all([copied, cluster!.node(3).start()]))[0]
   })
 }
 

@@ -7,11 +7,10 @@
  */
 import { type Topic, type WireClient, withClient } from "../../verify/harness/wire-client.js"
 import { type Context, byTurns, onFreshCluster, warm } from "../context.js"
-import type { Cluster } from "../clusters.js"
+import { type Servers, stopTogether } from "../clusters.js"
 import { dropCaches, cpuSeconds, residentBytes } from "../../verify/harness/machine.js"
 import { inPhase } from "../measure.js"
 import { replicas } from "../rows.js"
-import { host } from "../systems.js"
 import { replicatedPartitions } from "./replicated.js"
 import { median } from "../../verify/harness/statistics.js"
 
@@ -44,7 +43,7 @@ export async function manyReplicas(context: Context): Promise<void> {
       add("alone/rate", alone)
       add("among/rate", among)
       add("rate", among / alone)
-      add("stop", await timed(() => cluster.stop()))
+      add("stop", await timed(() => stopTogether(cluster)))
       add("start", await timed(() => startAgain(context, cluster)))
       await cluster.kill()
       add("start-killed", await timed(() => startAgain(context, cluster)))
@@ -60,7 +59,7 @@ async function create(client: WireClient): Promise<void> {
 /** Measures the broker with the highest use, after the work that follows the creation has ended. */
 async function idle(
   context: Context,
-  { servers }: Cluster,
+  { processes: servers }: Servers,
   add: (figure: string, value: number | undefined) => void,
 ): Promise<void> {
   const [settleMs, watchMs] = context.quick ? [10_000, 20_000] : [70_000, 60_000]
@@ -73,27 +72,39 @@ async function idle(
   add("resident", Math.max(...servers.map(({ pid }) => (residentBytes(pid) ?? NaN) / 1e6)))
 }
 
-async function startAgain(context: Context, cluster: Cluster): Promise<void> {
+async function startAgain(context: Context, cluster: Servers): Promise<void> {
   const reason = dropCaches()
   if (reason !== undefined) context.samples.skipped.set("many-replicas, from a cold page cache", reason)
   await cluster.start()
-  await withClient({ host, port: cluster.ports[0]! }, (client) => client.untilServed(topics, whole))
+  await withClient(cluster.node(1).address, (client) => client.untilServed(topics, whole))
 }
 
-async function rateAfterWarming(context: Context, cluster: Cluster, client: WireClient): Promise<number> {
+async function rateAfterWarming(context: Context, cluster: Servers, client: WireClient): Promise<number> {
   await client.createTopic("load", replicatedPartitions)
-  const load = { port: cluster.ports[0]!, topic: "load", partitions: replicatedPartitions, recordBytes, acks: -1 }
+  const load = {
+    port: cluster.node(1).address.port,
+    topic: "load",
+    partitions: replicatedPartitions,
+    recordBytes,
+    acks: -1,
+  }
   await context.generator.produce({ ...load, records: 300_000, acks: -1 })
   return rate(context, cluster)
 }
 
 /** Median of a few short loads, because single results vary by more than the difference that is measured. */
-async function rate(context: Context, cluster: Cluster): Promise<number> {
+async function rate(context: Context, cluster: Servers): Promise<number> {
   const records = context.quick ? 400_000 : 600_000
   const rates: number[] = []
   for (let index = 0; index < loads; index++) {
     warm(context, records * recordBytes * replicas)
-    const load = { port: cluster.ports[0]!, topic: "load", partitions: replicatedPartitions, records, recordBytes }
+    const load = {
+      port: cluster.node(1).address.port,
+      topic: "load",
+      partitions: replicatedPartitions,
+      records,
+      recordBytes,
+    }
     rates.push((await context.generator.produce({ ...load, acks: -1 })).rate)
   }
   return median(rates)!

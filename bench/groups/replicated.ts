@@ -4,6 +4,7 @@
  * There are six partitions of three replicas each, with acks=all and min.insync.replicas=2. One cluster of each system
  * serves all runs.
  */
+import { logDirectoriesOf } from "../clusters.js"
 import { type Context, onFreshCluster, warm } from "../context.js"
 import type { Load } from "../generator.js"
 import { measureLoad } from "../measure.js"
@@ -21,18 +22,18 @@ export function replicated(context: Context): Promise<void> {
   const bytes = records * recordBytes
   return onWarmBrokers(context, "replicated", context.clusters, (system, ready) =>
     onFreshCluster(context, system, async (cluster, client) => {
-      const port = cluster.ports[0]!
+      const port = cluster.node(1).address.port
       const withTopic = async (topic: string, work: (load: Load) => Promise<unknown>): Promise<void> => {
         await client.createTopic(topic, replicatedPartitions)
         await work({ port, topic, partitions: replicatedPartitions, records, recordBytes, acks: -1 })
-        await deleteTopic(client, topic, cluster.logDirectories)
+        await deleteTopic(client, topic, logDirectoriesOf(cluster))
       }
       for (let index = 0; index < warmLoads; index++)
         await withTopic(`warm${index}`, (load) => context.generator.produce(load))
       await ready((index) =>
         withTopic(`run${index}`, (load) => {
           warm(context, bytes * replicas)
-          const measured = { row: "replicated", system: system.name, servers: cluster.servers, bytes }
+          const measured = { row: "replicated", system: system.name, servers: cluster.processes, bytes }
           return measureLoad(context, measured, () => context.generator.produce(load))
         }),
       )

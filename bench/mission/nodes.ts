@@ -2,10 +2,11 @@
 import { mkdirSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
+import { nodeCount } from "../../verify/harness/cluster.js"
 import { freePort } from "../../verify/harness/free-port.js"
 import { start } from "../../verify/harness/processes.js"
 import { RunningTool } from "../../verify/harness/running-tool.js"
-import { type ClusterSystem, nodeIds } from "../clusters.js"
+import type { ClusterSystem } from "../clusters.js"
 import { type Context, onFreshCluster } from "../context.js"
 import type { Subject } from "../report.js"
 import { host } from "../systems.js"
@@ -35,15 +36,16 @@ export interface ThreeNodes extends Pick<Nodes, "title"> {
 export function ottlaNodes(context: Context, system: ClusterSystem, latencyProgram: string): ThreeNodes {
   const { name: subject, title } = system
   const open: ThreeNodes["open"] = (work) =>
-    onFreshCluster(context, system, async ({ servers, ports }, client) => {
+    onFreshCluster(context, system, async (cluster, client) => {
+      const [servers, bootstrap] = [cluster.processes, `${host}:${cluster.node(1).address.port}`]
       await client.createTopic(topic, partitions)
       const clients = (groups: number): Command => [
         latencyProgram,
-        `${host}:${ports[0]}`,
+        bootstrap,
         topic,
         ...[partitions, groups, groups === 0 ? 0 : highestRateLingerMs, unreadRecordsMax].map(String),
       ]
-      await work({ subject, title, servers, clients, ownClients: ownClients(`${host}:${ports[0]}`, [topic]) })
+      await work({ subject, title, servers, clients, ownClients: ownClients(bootstrap, [topic]) })
     })
   return { title, open }
 }
@@ -57,7 +59,7 @@ export function modelNodes({ directory }: Context): ThreeNodes {
     const folder = join(directory, "model")
     mkdirSync(folder, { recursive: true })
     const ports: string[] = []
-    for (const _ of nodeIds) ports.push(String(await freePort()))
+    while (ports.length < nodeCount) ports.push(String(await freePort()))
     const children = ports.map((port, index) => {
       const others = ports.filter((other) => other !== port)
       const args = [pathOf("./model-node.js"), join(folder, `journal-${index}`), port, ...others]

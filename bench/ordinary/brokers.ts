@@ -1,9 +1,9 @@
 /** Starts the brokers of each system for ordinary loads: one or three, on the local disk or on a cloud volume each. */
-import { mkdirSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
+import { nodeCount } from "../../verify/harness/cluster.js"
 import type { WireClient } from "../../verify/harness/wire-client.js"
 import { until } from "../../verify/harness/until.js"
-import { type ClusterSystem, nodeIds } from "../clusters.js"
+import { type ClusterSystem, logDirectoriesOf } from "../clusters.js"
 import { type Context, onFreshCluster, onFreshServer } from "../context.js"
 import { deletesSoon, type Server, type System } from "../systems.js"
 import { withAllOpen } from "../warm-brokers.js"
@@ -35,15 +35,12 @@ function openThree(
   ready: Ready,
 ): Promise<void> {
   const { name, title } = system
-  const prepare = (directory: string): Promise<void> => {
-    mkdirSync(directory, { recursive: true })
-    for (const [index, volume] of volumes.entries()) symlinkSync(volume, join(directory, `node-${nodeIds[index]}`))
-    return system.prepare(directory, nodeBrokers)
-  }
-  return onFreshCluster(context, { ...system, prepare }, async ({ servers, logDirectories }, client) => {
-    const count = nodeIds.length * nodeBrokers
+  const folders = volumes.length > 0 ? volumes : undefined
+  const create: ClusterSystem["create"] = (plan) => system.create({ ...plan, folders, nodeBrokers })
+  return onFreshCluster(context, { ...system, create }, async (cluster, client) => {
+    const count = nodeCount * nodeBrokers
     await until(`${count} brokers run`, async () => (await client.metadata([])).brokers.length === count)
-    await ready({ name, title, servers, logDirectories, client })
+    await ready({ name, title, servers: cluster.processes, logDirectories: logDirectoriesOf(cluster), client })
   })
 }
 
@@ -57,13 +54,15 @@ export function onBrokersFor(
   const isCluster = nodeBrokers > 0
   const open = (system: System | ClusterSystem, ready: Ready): Promise<void> => {
     const on = (volumes: readonly string[]): Promise<void> =>
-      "startNode" in system
+      "create" in system
         ? openThree(context, system, volumes, nodeBrokers, ready)
         : openOne(context, system, volumes, ready)
-    const folders = (isCluster ? nodeIds : [0]).map((id) => join(context.directory, `${system.name}-cloud-${id}`))
+    const folders = Array.from({ length: isCluster ? nodeCount : 1 }, (_, id) =>
+      join(context.directory, `${system.name}-cloud-${id}`),
+    )
     return isCloud ? onCloudVolumes(folders, on) : on([])
   }
-  const title = `${isCloud ? "cloud" : "ordinary"}, ${isCluster ? `${nodeIds.length * nodeBrokers} brokers` : "one broker"}`
+  const title = `${isCloud ? "cloud" : "ordinary"}, ${isCluster ? `${nodeCount * nodeBrokers} brokers` : "one broker"}`
   // A node of Apache Kafka has one broker.
   const clusters = context.clusters.filter(({ name }) => nodeBrokers === 1 || name === "ottla")
   return withAllOpen<System | ClusterSystem, Brokers>(

@@ -72,7 +72,7 @@ async function onTarget<T>(row: Row, context: Context, work: (target: Target) =>
       })
     })
   else
-    await onFreshCluster(context, context.clusters[0]!, async ({ servers }, client) => {
+    await onFreshCluster(context, context.clusters[0]!, async ({ processes: servers }, client) => {
       // The load generator sends to one broker. So the topic has one partition.
       await client.createTopic(topic, 1)
       const port = (await client.leader(topic, 0)).address.port

@@ -6,10 +6,9 @@ import { readdirSync } from "node:fs"
 import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { RunningTool } from "../../verify/harness/running-tool.js"
-import { Cluster } from "../cluster/cluster.js"
-import { plainNetwork } from "../cluster/open-network.js"
+import { Cluster } from "../../verify/harness/cluster.js"
 import { positive } from "../options.js"
-import { expect, start, temporaryDirectory } from "../work.js"
+import { expect, start } from "../work.js"
 import type { Progress } from "./application.js"
 import { growthMax, growthOf, measures, type Sample } from "./growth.js"
 import type { Usage } from "./probe.js"
@@ -65,8 +64,7 @@ function judge(name: string, samples: readonly Sample[]): boolean[] {
 export async function churn(options: Readonly<Record<string, string>>): Promise<boolean> {
   const minutes = positive(options, "minutes", 30)
   const roundsPerSample = Math.ceil((minutes * 60_000) / roundMs / samplesMax)
-  const directories = [1, 2, 3].map(() => temporaryDirectory("churn"))
-  const cluster = new Cluster({ network: await plainNetwork(), directories, settings, nodeOptions })
+  const cluster = await Cluster.create({ settings, optionsOf: () => ({ nodeOptions }) })
   await cluster.start()
   const nodes = cluster.nodes.map((node) => node.process)
   const site: Site = { bootstrap: cluster.bootstrap, urls: nodes.map(({ url }) => url) }

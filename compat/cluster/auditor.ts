@@ -7,7 +7,7 @@ import { crc32c } from "../../src/core/base/crc32c.js"
 import { batchBaseSequence, batchProducerEpoch, batchProducerId } from "../../src/core/protocol/batch-header.js"
 import { batchesIn, recordsOf } from "../../src/core/protocol/record-batch.js"
 import { WireClient } from "../../verify/harness/wire-client.js"
-import type { ClusterNetwork } from "./network.js"
+import type { ClusterNetwork } from "../../verify/harness/cluster-network.js"
 import type { Recorder } from "./recorder.js"
 import type { ClusterView } from "./view.js"
 

@@ -10,7 +10,7 @@ import type { SeededRandom } from "../random.js"
 import { repository } from "../work.js"
 import { BankReader } from "./bank-reader.js"
 import { type ClientCommand, ClientProcess } from "./client-process.js"
-import { type Cluster, nodeCount } from "./cluster.js"
+import type { Cluster } from "../../verify/harness/cluster.js"
 import { Recorder } from "./recorder.js"
 import type { ClusterView } from "./view.js"
 
@@ -43,7 +43,7 @@ export class Bank {
   static async start(cluster: Cluster, view: ClusterView, name: string, partitions: number): Promise<Bank> {
     const bank = new Bank(cluster, name, partitions)
     for (const topic of [bank.#orders, bank.#entries]) {
-      await view.ask((client) => client.createTopic(topic, partitions, {}, nodeCount))
+      await view.ask((client) => client.createTopic(topic, partitions))
       await view.inSync(topic)
     }
     bank.#producer = await ClientProcess.start(

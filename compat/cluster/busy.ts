@@ -5,13 +5,11 @@
  * The check passes if no broker is fenced, the active controller does not change, each topic is created once, and the
  * client receives a success response for each.
  */
-import { join } from "node:path"
 import { Client } from "../../src/client/index.js"
 import { cpuSeconds } from "../../verify/harness/machine.js"
 import type { Check } from "../check.js"
-import { expect, expectEqual, start, temporaryDirectory } from "../work.js"
-import { Cluster, nodeCount } from "./cluster.js"
-import { plainNetwork } from "./open-network.js"
+import { expect, expectEqual, start } from "../work.js"
+import { Cluster, nodeCount } from "../../verify/harness/cluster.js"
 
 const topicCount = 1000
 const partitionsPerTopic = 10
@@ -28,9 +26,7 @@ export const busyCluster: Check = {
   about: "1,000 new topics at once, on busy processors",
   needsBroker: false,
   async run() {
-    const home = temporaryDirectory("busy-cluster")
-    const directories = Array.from({ length: nodeCount }, (_, index) => join(home, `node-${index + 1}`))
-    const cluster = new Cluster({ network: await plainNetwork(), directories })
+    const cluster = await Cluster.create()
     await cluster.start()
     const cpuBefore = cluster.nodes.map(({ process }) => cpuSeconds(process.pid))
     const outputBefore = cluster.nodes.map(({ output }) => output.length)

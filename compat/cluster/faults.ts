@@ -6,8 +6,8 @@
 import type { ForgetfulDisk } from "../power-cut/forgetful-disk.js"
 import type { SeededRandom } from "../random.js"
 import { expect } from "../work.js"
-import type { Cluster, ClusterNode } from "./cluster.js"
-import { clients, type ClusterNetwork } from "./network.js"
+import type { Cluster, ClusterNode } from "../../verify/harness/cluster.js"
+import { clients, type ClusterNetwork } from "../../verify/harness/cluster-network.js"
 import type { PartitionView } from "./view.js"
 
 export interface Scene {

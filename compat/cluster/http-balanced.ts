@@ -10,9 +10,8 @@ import { Client } from "../../src/client/index.js"
 import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
 import { startNginx } from "../nginx.js"
-import { expect, expectEqual, freePort, temporaryDirectory } from "../work.js"
-import { Cluster } from "./cluster.js"
-import { plainNetwork } from "./open-network.js"
+import { expect, expectEqual, freePort } from "../work.js"
+import { Cluster } from "../../verify/harness/cluster.js"
 import { ClusterView } from "./view.js"
 
 const topic = "orders"
@@ -176,12 +175,7 @@ export const httpBalanced: Check = {
         location / { proxy_pass http://nodes; proxy_set_header Host $http_host; }
       }`,
     )
-    const cluster = new Cluster({
-      network: await plainNetwork(),
-      directories: ports.map(() => temporaryDirectory("http-balanced")),
-      settings,
-      settingsOf: (node) => ({ "ottla.http.listeners": `http://127.0.0.1:${ports[node - 1]}` }),
-    })
+    const cluster = await Cluster.create({ settings, optionsOf: ({ id }) => ({ httpPort: ports[id - 1]! }) })
     const callers = new Callers(`http://127.0.0.1:${port}`)
     try {
       await cluster.start()
@@ -194,7 +188,7 @@ export const httpBalanced: Check = {
       return await killEachNode(cluster, callers, produced)
     } finally {
       callers.end.abort()
-      await Promise.all([stopNginx(), ...cluster.nodes.filter(({ isAlive }) => isAlive).map((node) => node.kill())])
+      await Promise.all([stopNginx(), cluster.kill()])
     }
   },
 }

@@ -4,12 +4,11 @@
  * Each move changes the order of replicas and elects the preferred leaders. Then, if the check allows, a node other
  * than the bootstrap server is killed and restarted. Between checks no leader moves, and all replicas are in sync.
  */
-import { join } from "node:path"
 import { alterPartitionReassignments } from "../../src/core/protocol/messages/alter-partition-reassignments.js"
 import { metadata } from "../../src/core/protocol/messages/metadata.js"
 import { eventually } from "../../verify/harness/until.js"
 import type { WireClient } from "../../verify/harness/wire-client.js"
-import { Cluster, nodeCount } from "./cluster.js"
+import { Cluster, nodeCount } from "../../verify/harness/cluster.js"
 import { openNetwork } from "./open-network.js"
 import { ClusterView } from "./view.js"
 
@@ -43,10 +42,11 @@ export class MovingCluster {
   /** Starts the cluster, with each node in its own rack. No leader moves until `stir` is called. */
   static async start(directory: string, settings: Readonly<Record<string, string>>): Promise<MovingCluster> {
     const network = await openNetwork("any", nodeCount)
-    const directories = Array.from({ length: nodeCount }, (_, index) => join(directory, `node-${index + 1}`))
-    const cluster = new Cluster({
-      ...{ network, directories, settings: { ...settings, ...replicatedSettings } },
-      settingsOf: (node) => ({ "broker.rack": `RACK${node}` }),
+    const cluster = await Cluster.create({
+      network,
+      home: directory,
+      settings: { ...settings, ...replicatedSettings },
+      optionsOf: ({ id }) => ({ settings: { "broker.rack": `RACK${id}` } }),
     })
     await cluster.start()
     return new MovingCluster(cluster)
@@ -123,7 +123,7 @@ export class MovingCluster {
 
   async stop(): Promise<void> {
     await this.cluster.stop()
-    await this.cluster.options.network.close()
+    await this.cluster.network.close()
   }
 }
 

@@ -6,7 +6,7 @@
  */
 import { spawnSync } from "node:child_process"
 import { atEnd, onPath, runOk } from "../work.js"
-import type { ClusterNetwork, Listener } from "./network.js"
+import type { ClusterNetwork, Listener } from "../../verify/harness/cluster-network.js"
 
 const brokerPort = 9092
 const controllerPort = 9093

@@ -1,7 +1,7 @@
 /** Opens a network for a cluster: network namespaces if this machine allows them, otherwise proxies. */
-import { freePort, Skip } from "../work.js"
+import { Skip } from "../work.js"
 import { namespacesArePossible, NamespaceNetwork } from "./namespaces.js"
-import type { ClusterNetwork } from "./network.js"
+import type { ClusterNetwork } from "../../verify/harness/cluster-network.js"
 import { ProxyNetwork } from "./proxies.js"
 
 export type NetworkChoice = "namespaces" | "proxies" | "any"
@@ -16,25 +16,4 @@ export async function openNetwork(choice: NetworkChoice, nodes: number): Promise
   if (why === undefined) return NamespaceNetwork.open(nodes)
   if (choice === "namespaces") throw new Skip(`network namespaces are not available: ${why}`)
   return ProxyNetwork.open(nodes)
-}
-
-/** Three nodes on 127.0.0.1, without faults. */
-export async function plainNetwork(): Promise<ClusterNetwork> {
-  const ports: number[] = []
-  while (ports.length < 6) ports.push(await freePort())
-  const listener = (index: number) => {
-    const address = { host: "127.0.0.1", port: ports[index]! }
-    return { bind: address, advertised: address }
-  }
-  const noFaults = () => Promise.reject(new Error("this network has no faults"))
-  return {
-    kind: "plain processes",
-    brokerListener: (node) => listener(node - 1),
-    controllerListener: (node) => listener(node + 2),
-    commandPrefix: () => [],
-    cut: noFaults,
-    delay: noFaults,
-    heal: async () => {},
-    close: async () => {},
-  }
 }

@@ -8,7 +8,7 @@
  */
 import { positive } from "../options.js"
 import { ForgetfulDisk } from "../power-cut/forgetful-disk.js"
-import { nodeCount } from "./cluster.js"
+import { nodeCount } from "../../verify/harness/cluster.js"
 import { diskFaults } from "./disk-faults.js"
 import { playRounds } from "./rounds.js"
 

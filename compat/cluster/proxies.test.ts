@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { connect, createServer, type Server, type Socket } from "node:net"
 import { test } from "node:test"
-import { clients } from "./network.js"
+import { clients } from "../../verify/harness/cluster-network.js"
 import { ProxyNetwork } from "./proxies.js"
 
 /** Returns a request with the fields that the proxy reads: size, api key, version, correlation id, client id. */

@@ -7,7 +7,7 @@
 import { connect, createServer, type Server, type Socket } from "node:net"
 import { freePortRange } from "../../verify/harness/free-port.js"
 import { SeededRandom } from "../random.js"
-import { clients, type ClusterNetwork, type Listener } from "./network.js"
+import { clients, type ClusterNetwork, type Listener } from "../../verify/harness/cluster-network.js"
 
 const host = "127.0.0.1"
 /** Broker and controller, each with its proxy. */

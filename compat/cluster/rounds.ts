@@ -9,9 +9,8 @@ import { join } from "node:path"
 import { positive } from "../options.js"
 import { SeededRandom } from "../random.js"
 import type { ForgetfulDisk } from "../power-cut/forgetful-disk.js"
-import { temporaryDirectory } from "../work.js"
 import { Bank, type BankReport } from "./bank.js"
-import { Cluster, nodeCount } from "./cluster.js"
+import { Cluster, nodeCount } from "../../verify/harness/cluster.js"
 import { drawFault, type Fault } from "./faults.js"
 import { summary } from "./gaps.js"
 import { openNetwork, parseNetworkChoice } from "./open-network.js"
@@ -59,18 +58,13 @@ export async function playRounds(plan: RoundsPlan, options: Options): Promise<Ro
   const random = new SeededRandom(seed)
   const network = await openNetwork(parseNetworkChoice(options.network), nodeCount)
   const disks = (await plan.disks?.(() => random.int(2 ** 31))) ?? []
-  const home = options["data-directory"] ?? temporaryDirectory("cluster")
-  const directories = Array.from(
-    { length: nodeCount },
-    (_, index) => disks[index]?.directory ?? join(home, `node-${index + 1}`),
-  )
   say(`${rounds} rounds of ${wanted.map(({ name }) => name).join(" ")}, ${network.kind}, seed ${seed}`)
 
   const hasStaleLeaders = wanted.some(({ leavesStaleLeaders }) => leavesStaleLeaders)
-  const cluster = new Cluster({
+  const cluster = await Cluster.create({
     network,
-    directories,
-    settings: { "offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3" },
+    home: options["data-directory"],
+    folders: plan.disks && disks.map(({ directory }) => directory),
   })
   const reports: FaultReport[] = []
   let [acknowledged, failed, isClean] = [0, 0, true]

@@ -6,10 +6,10 @@
  */
 import type { ForgetfulDisk } from "../power-cut/forgetful-disk.js"
 import type { SeededRandom } from "../random.js"
-import { expect } from "../work.js"
+import { expect, expectEqual } from "../work.js"
 import { audit } from "./auditor.js"
 import { ClientProcess } from "./client-process.js"
-import { type Cluster, nodeCount } from "./cluster.js"
+import type { Cluster } from "../../verify/harness/cluster.js"
 import type { Fault, Scene } from "./faults.js"
 import { ackTimesOf, longestGapMs } from "./gaps.js"
 import { violationsOf, proveChecks } from "./check-run.js"
@@ -72,8 +72,8 @@ export class LoadedTopic {
     load: Pick<LoadTarget, "hasStaleLeaders" | "isLight" | "hasLibrdkafka">,
   ): Promise<LoadedTopic> {
     const loaded = new LoadedTopic(cluster, topic, partitions)
-    await loaded.view.ask((client) => client.createTopic(topic, partitions, {}, nodeCount))
-    await loaded.view.inSync(topic)
+    await loaded.view.ask((client) => client.createTopic(topic, partitions))
+    expectEqual((await loaded.view.inSync(topic))[0]!.replicas.length, cluster.nodes.length, "default replicas")
     for (const command of await loadClients({ bootstrap: cluster.bootstrap, topic, partitions, ...load }))
       loaded.#clients.push(await ClientProcess.start(command, loaded.recorder))
     await loaded.takesRecords(Array.from({ length: partitions }, (_, partition) => partition))
@@ -141,7 +141,7 @@ export class LoadedTopic {
     for (const { partition, leader, leaderEpoch } of partitions)
       this.recorder.note("metadata", { kind: "leader", partition, leaderEpoch, leader })
     const scene: Scene = {
-      ...{ cluster, random, partitions, disks, network: cluster.options.network },
+      ...{ cluster, random, partitions, disks, network: cluster.network },
       controller: await view.controller(),
       recovered: (which) => this.takesRecords(which),
       partitionsNow: () => view.partitions(this.topic),
@@ -177,7 +177,7 @@ export class LoadedTopic {
     await this.view.inSync(topic, recoveryMsMax)
     const readers = this.#clients.filter(({ isReader }) => isReader)
     for (const client of this.#clients) if (!client.isReader) await client.stop()
-    const read = await audit(topic, this.view, this.cluster.options.network, recorder)
+    const read = await audit(topic, this.view, this.cluster.network, recorder)
     const violations: string[] = []
     for (const reader of readers) {
       const behind = await this.#catchesUp(reader, read)

@@ -5,14 +5,13 @@
  * The session is longer than the check can last, so its end cannot be the cause. A controller whose timers are late
  * leaves a silent broker to its session. So the cut is repeated. If the machine stays too busy, the check is skipped.
  */
-import { join } from "node:path"
 import { monitorEventLoopDelay } from "node:perf_hooks"
 import { Client } from "../../src/client/index.js"
 import type { Check } from "../check.js"
-import { expect, expectEqual, Skip, temporaryDirectory } from "../work.js"
-import { Cluster, nodeCount } from "./cluster.js"
+import { expect, expectEqual, Skip } from "../work.js"
+import { Cluster, nodeCount } from "../../verify/harness/cluster.js"
 import { NamespaceNetwork, namespacesArePossible } from "./namespaces.js"
-import { clients } from "./network.js"
+import { clients } from "../../verify/harness/cluster-network.js"
 import { ClusterView } from "./view.js"
 
 const topic = "unreachable"
@@ -25,7 +24,7 @@ const lateMs = 50
 
 /** Cuts off a node that is not the active controller. Returns its id when the others lead its partitions. */
 async function cutUntilFenced(cluster: Cluster): Promise<number> {
-  const { network } = cluster.options
+  const { network } = cluster
   const view = new ClusterView(cluster.bootstrap)
   let misses = 0
   for (let cut = 0; cut < cutsMax; cut++) {
@@ -72,7 +71,7 @@ async function loseAndReturn(cluster: Cluster): Promise<string> {
   const victim = await cutUntilFenced(cluster)
   const others = cluster.nodes.filter(({ id }) => id !== victim)
   await write(others.map(({ process }) => process.bootstrap).join(","), "during")
-  await cluster.options.network.heal()
+  await cluster.network.heal()
   await view.inSync(topic)
   for (let partition = 0; partition < nodeCount; partition++) {
     const values = await view.ask(async (client) => {
@@ -95,15 +94,13 @@ export const unreachableBroker: Check = {
   async run() {
     const why = namespacesArePossible()
     if (why !== undefined) throw new Skip(`network namespaces are not available: ${why}`)
-    const home = temporaryDirectory("unreachable-broker")
-    const directories = Array.from({ length: nodeCount }, (_, index) => join(home, `node-${index + 1}`))
     const network = await NamespaceNetwork.open(nodeCount)
-    const cluster = new Cluster({ network, directories, settings })
+    const cluster = await Cluster.create({ network, settings })
     try {
       await cluster.start()
       return await loseAndReturn(cluster)
     } finally {
-      for (const node of cluster.nodes) if (node.isAlive) await node.kill()
+      await cluster.kill()
       await network.close()
     }
   },

@@ -50,7 +50,7 @@ async function crashLoop(name: "kill-loop" | "power-cut", rounds: number, option
   try {
     await nodes.start()
     let client = await nodes.connect()
-    await transactions.create(client)
+    await transactions.create(client, nodes.count)
     for (let round = 1; round <= rounds && isClean(findings); round++) {
       await Promise.all(topics.map((topic) => topic.createIfDeleted(client)))
       await loadAndCrash(nodes, client, topics, transactions, loadMs, random)

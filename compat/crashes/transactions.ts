@@ -14,6 +14,7 @@ import { initProducerId } from "../../src/core/protocol/messages/init-producer-i
 import { batchesIn, buildBatch, recordsOf } from "../../src/core/protocol/record-batch.js"
 import { BrokerError, WireClient } from "../../verify/harness/wire-client.js"
 import type { Findings, IdempotentProducer } from "../ledger.js"
+import { expectEqual } from "../work.js"
 import { expectNoError, patiently, untilInSync } from "./recovery.js"
 import { type Outcome, recordsPerTransaction, TransactionLedger } from "./transaction-ledger.js"
 
@@ -51,8 +52,10 @@ export class Transactions {
     return `${count("committed")} commits, ${count("aborted")} aborts`
   }
 
-  async create(client: WireClient): Promise<void> {
+  /** `replicas`: how many the nodes must choose by default. */
+  async create(client: WireClient, replicas: number): Promise<void> {
     await client.createTopic(topic, partitionCount)
+    expectEqual((await client.describe(topic)).partitions[0]!.replicaNodes.length, replicas, "default replicas")
     await this.#initProducers(client)
   }
 

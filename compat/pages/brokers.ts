@@ -1,51 +1,28 @@
-/** Prepares three nodes of Ottla or of Apache Kafka with the same settings. Each is broker and controller. */
-import { writeFileSync } from "node:fs"
-import { join } from "node:path"
+/** Prepares three nodes of Ottla or of Apache Kafka. */
+import { existsSync, mkdirSync, writeFileSync } from "node:fs"
+import { dirname } from "node:path"
 import { formatProperties } from "../../src/core/config/properties.js"
-import { BrokerProcess, type Settings } from "../../verify/harness/broker-process.js"
-import { KafkaProcess, untilResponds, type Voter, voterSettings } from "../../verify/harness/kafka-process.js"
-import type { RunningTool } from "../../verify/harness/running-tool.js"
+import { Cluster, type Launch, type NodeProcess } from "../../verify/harness/cluster.js"
+import { KafkaProcess, kafkaRoles, threeReplicas, untilResponds } from "../../verify/harness/kafka-process.js"
 import type { CheckContext } from "../check.js"
 import { jars, javaOptions } from "../kafka.js"
-import { freePort, temporaryDirectory } from "../work.js"
 
 const clusterId = "cGFnZXMtb2Ytb25lLWtleQ"
-const replicated: Settings = {
-  "default.replication.factor": "3",
-  "min.insync.replicas": "2",
-  "transaction.state.log.num.partitions": "3",
-}
+const settings = { "transaction.state.log.num.partitions": "3" }
 
-export interface Broker {
-  readonly address: string
-  /** The first node becomes ready only when a second one runs. */
-  start(): Promise<void>
-  kill(): Promise<void>
-}
-
-async function prepare(against: CheckContext["against"], own: Voter, voters: readonly Voter[]): Promise<Broker> {
-  const folder = temporaryDirectory("pages")
-  const [dataDirectory, config] = [join(folder, "data"), join(folder, "kafka.properties")]
-  const settings = { ...voterSettings(own, voters), ...replicated }
-  const kafka = against === "kafka" ? { jars: await jars(), javaOptions, config } : undefined
-  if (kafka !== undefined) {
-    writeFileSync(config, formatProperties({ ...settings, "log.dirs": dataDirectory }))
+const launchKafka: Launch<KafkaProcess> = async ({ port, dataDirectory, settings }) => {
+  const kafka = { jars: await jars(), javaOptions, config: `${dataDirectory}.properties` }
+  if (!existsSync(dataDirectory)) {
+    mkdirSync(dirname(dataDirectory), { recursive: true })
+    const all = { ...kafkaRoles, ...threeReplicas, ...settings, "log.dirs": dataDirectory }
+    writeFileSync(kafka.config, formatProperties(all))
     await KafkaProcess.format(kafka, clusterId)
   }
-  let running: RunningTool | undefined
-  return {
-    address: `127.0.0.1:${own.port}`,
-    async start() {
-      if (kafka === undefined) running = await BrokerProcess.start({ port: own.port, dataDirectory, settings })
-      else await untilResponds((running = new KafkaProcess(kafka, own.port)))
-    },
-    kill: async () => running?.kill(),
-  }
+  const process = new KafkaProcess(kafka, port)
+  await untilResponds(process)
+  return process
 }
 
-/** In the order of their ids, which begin at 1. Errors: Skip. */
-export async function threeBrokers(against: CheckContext["against"]): Promise<Broker[]> {
-  const voters: Voter[] = []
-  for (const nodeId of [1, 2, 3]) voters.push({ nodeId, port: await freePort(), controllerPort: await freePort() })
-  return Promise.all(voters.map((own) => prepare(against, own, voters)))
-}
+/** Errors: Skip, at the start. */
+export const threeBrokers = (against: CheckContext["against"]): Promise<Cluster<NodeProcess>> =>
+  against === "kafka" ? Cluster.of<NodeProcess>(launchKafka, { settings }) : Cluster.create({ settings })

@@ -6,6 +6,7 @@
  * order of each partition.
  */
 import { Client } from "../../src/client/index.js"
+import type { Cluster, NodeProcess } from "../../verify/harness/cluster.js"
 import { kafkaVersion } from "../../verify/harness/kafka-process.js"
 import { until } from "../../verify/harness/until.js"
 import type { Check, CheckContext } from "../check.js"
@@ -13,7 +14,7 @@ import { ClusterView } from "../cluster/view.js"
 import { SeededRandom } from "../random.js"
 import { succeeded } from "../upgrade/stage.js"
 import { expect, expectEqual, freePort, pathOf, runOk } from "../work.js"
-import { type Broker, threeBrokers } from "./brokers.js"
+import { threeBrokers } from "./brokers.js"
 import { EventSource } from "./event-source.js"
 import { Instance } from "./instance.js"
 import { metadataMaxAgeMs, Writers } from "./writers.js"
@@ -78,7 +79,7 @@ class Site {
   constructor(
     private readonly client: Client,
     private readonly bootstrap: string,
-    private readonly brokers: readonly Broker[],
+    private readonly brokers: Cluster<NodeProcess>,
     private readonly instances: readonly [Instance, Instance, gateway: Instance],
   ) {
     this.#view = new ClusterView(bootstrap)
@@ -86,7 +87,7 @@ class Site {
 
   async run(): Promise<string> {
     const { client, instances } = this
-    await Promise.all(this.brokers.map((broker) => broker.start()))
+    await this.brokers.start()
     succeeded(await client.admin().createTopics([{ name: topic, partitions: partitions.first }]))
     await this.#sendToEachKey("earlier")
     await Promise.all(instances.map((instance) => instance.start()))
@@ -101,7 +102,7 @@ class Site {
     await this.#step()
     // The pages of this instance return with positions that lack the new partitions.
     await this.#killDuring(instances[2], () => this.#killDuring(instances[1], () => this.#addPartitions()))
-    const leader = this.brokers[(await this.#view.inSync(topic))[0]!.leader - 1]!
+    const leader = this.brokers.node((await this.#view.inSync(topic))[0]!.leader)
     // All pages of an instance return while partitions have no leader.
     await this.#killDuring(leader, () => this.#killDuring(instances[0], () => this.#step()))
     await this.#view.inSync(topic)
@@ -119,7 +120,7 @@ class Site {
     for (const { events } of this.pages) events.close()
     await Promise.all([this.#writers, ...this.instances].map((each) => each?.kill()))
     await this.client.close()
-    await Promise.all(this.brokers.map((broker) => broker.kill()))
+    await this.brokers.kill()
   }
 
   #sendToEachKey(value: string): Promise<unknown> {
@@ -157,7 +158,7 @@ class Site {
     await this.#until("more records arrive", () => received() >= records && this.#writers!.transactions >= transactions)
   }
 
-  async #killDuring(victim: Broker | Instance, during: () => Promise<void>): Promise<void> {
+  async #killDuring(victim: Pick<Instance, "kill" | "start">, during: () => Promise<void>): Promise<void> {
     await victim.kill()
     await during()
     await victim.start()
@@ -222,7 +223,7 @@ class Site {
 async function run(against: CheckContext["against"]): Promise<string> {
   await pathOf("kcat")
   const brokers = await threeBrokers(against)
-  const bootstrap = brokers.map(({ address }) => address).join(",")
+  const { bootstrap } = brokers
   const site = new Site(new Client({ bootstrap, logger: {}, metadataMaxAge: metadataMaxAgeMs }), bootstrap, brokers, [
     Instance.application(bootstrap, topic, await freePort(), "node"),
     Instance.application(bootstrap, topic, await freePort(), "response"),

@@ -1,7 +1,7 @@
 /** Lists the partial faults. A name with `@c` makes the faulty node the active controller. */
 import { setTimeout as sleep } from "node:timers/promises"
 import { until } from "../../verify/harness/until.js"
-import { clients } from "../cluster/network.js"
+import { clients } from "../../verify/harness/cluster-network.js"
 import { Damage, damagedTopic, damagedTopicConfigs } from "../production/damage.js"
 import { stalledMs } from "../production/slow-disk.js"
 import { whileFrozen } from "../resources/small-file-system.js"
@@ -42,7 +42,7 @@ export const faults: Readonly<Record<string, Row>> = {
   "disk-1000@c": slowSyncs(1_000),
   "disk-stutter": row(stutteringDisk),
   "disk-stall": slowSyncs(stalledMs),
-  "disk-freeze@c": row(({ stage, faulty, over }) => whileFrozen(stage.cluster.options.directories[faulty - 1]!, over), {
+  "disk-freeze@c": row(({ stage, faulty, over }) => whileFrozen(stage.cluster.node(faulty).folder, over), {
     needs: "ext4",
   }),
   "slow-cpu": row(stopAndGo),

@@ -5,7 +5,7 @@
  */
 import { RunningTool } from "../../verify/harness/running-tool.js"
 import type { NamespaceNetwork } from "../cluster/namespaces.js"
-import { clients } from "../cluster/network.js"
+import { clients } from "../../verify/harness/cluster-network.js"
 import { expectIsolated } from "../production/isolation.js"
 import { runOk, start } from "../work.js"
 

@@ -8,11 +8,12 @@ import { get } from "node:http"
 import { join } from "node:path"
 import type * as library from "../../src/client/index.js"
 import { brokerIdStride, brokersSetting } from "../../src/core/config/node-brokers.js"
+import type { BrokerOptions } from "../../verify/harness/broker-process.js"
 import { eventually } from "../../verify/harness/until.js"
 import { importFrom } from "../../verify/promises/releases.js"
-import { Cluster } from "../cluster/cluster.js"
+import { Cluster } from "../../verify/harness/cluster.js"
 import { NamespaceNetwork } from "../cluster/namespaces.js"
-import { clients } from "../cluster/network.js"
+import { clients } from "../../verify/harness/cluster-network.js"
 import { ClusterView } from "../cluster/view.js"
 import { SlowDisk } from "../production/slow-disk.js"
 import { SmallFileSystem } from "../resources/small-file-system.js"
@@ -47,7 +48,6 @@ interface TopicPlan {
 }
 
 export class Stage {
-  readonly cluster: Cluster
   /** It asks at the nodes' addresses, so it needs no name server. */
   readonly view: ClusterView
   readonly names: NameServer
@@ -59,23 +59,27 @@ export class Stage {
     private readonly network: NamespaceNetwork,
     readonly links: Links,
     private readonly Client: typeof library.Client,
-    directories: readonly string[],
+    readonly cluster: Cluster,
   ) {
     this.#disks = nodeIds.map(() => new SlowDisk(plan.slowSyncs))
     this.names = new NameServer(new Map(nodeIds.map((id) => [this.#hostOf(id), this.addressOf(id)])))
-    const controllerOf = (id: number): string => `${this.#hostOf(id)}:${network.controllerListener(id).bind.port}`
-    this.cluster = new Cluster({
-      ...{ network, directories, program: this.#program },
+    this.view = new ClusterView(cluster.bootstrap)
+  }
+
+  #optionsOf(id: number): BrokerOptions {
+    const { network, plan } = this
+    const controllerOf = (node: number): string => `${this.#hostOf(node)}:${network.controllerListener(node).bind.port}`
+    return {
+      program: this.#program,
       // Linux shares the cores between sessions, so a busy node does not starve the others.
-      spawnOf: (id) => ({ detached: true, env: this.disk(id).env }),
-      settingsOf: (id) => ({
+      spawn: { detached: true, env: this.disk(id).env },
+      settings: {
         "advertised.listeners": `PLAINTEXT://${this.#brokerOf(id)},CONTROLLER://${controllerOf(id)}`,
         "controller.quorum.voters": nodeIds.map((voter) => `${voter}@${controllerOf(voter)}`).join(","),
         "ottla.http.listeners": `http://${this.addressOf(id)}:${httpPort}`,
         ...(plan.brokers > 1 && { [brokersSetting]: String(plan.brokers) }),
-      }),
-    })
-    this.view = new ClusterView(this.cluster.bootstrap)
+      },
+    }
   }
 
   /** Starts no node. `hasNames`: nodes and clients use host names, which `names` resolves. */
@@ -83,9 +87,10 @@ export class Stage {
     const network = await NamespaceNetwork.open(operatorHost)
     const links = await Links.open(network, [clients, ...nodeIds, operatorHost])
     const inMemory = async (): Promise<string> => (await SmallFileSystem.mount("tmpfs", memoryDiskSize)).path
-    const directories = plan.directories ?? (await Promise.all(nodeIds.map(inMemory)))
+    const folders = plan.directories ?? (await Promise.all(nodeIds.map(inMemory)))
     const { Client } = await importFrom<typeof library>(plan.build, "dist/client.mjs")
-    const stage = new Stage(plan, hasNames, network, links, Client, directories)
+    const cluster = await Cluster.create({ network, folders, optionsOf: ({ id }) => stage.#optionsOf(id) })
+    const stage: Stage = new Stage(plan, hasNames, network, links, Client, cluster)
     if (hasNames) await stage.names.listen(stage.addressOf(clients))
     return stage
   }

@@ -11,7 +11,8 @@ import { join } from "node:path"
 import { text } from "node:stream/consumers"
 import { setTimeout as sleep } from "node:timers/promises"
 import type * as library from "../../src/client/index.js"
-import { BrokerProcess, readyLine } from "../../verify/harness/broker-process.js"
+import type { BrokerOptions } from "../../verify/harness/broker-process.js"
+import { Cluster, type ClusterNode } from "../../verify/harness/cluster.js"
 import { importFrom } from "../../verify/promises/releases.js"
 import { NamespaceNetwork } from "../cluster/namespaces.js"
 import { SmallFileSystem } from "../resources/small-file-system.js"
@@ -37,7 +38,7 @@ export interface Machine {
   readonly id: number
   readonly disk: SmallFileSystem
   readonly slowDisk: SlowDisk
-  node?: BrokerProcess
+  readonly node: ClusterNode
 }
 
 export interface Login {
@@ -71,7 +72,7 @@ export class Site {
   readonly machines: Machine[] = []
   /** The root of the version that a node gets at its next start. */
   installed: string
-  readonly #cluster = new CreatedCluster([])
+  readonly #files = new CreatedCluster([])
   #domain = "first.test"
   #lastId = 0
   #operator: { readonly client: library.Client; readonly admin: library.Admin } | undefined
@@ -79,6 +80,7 @@ export class Site {
   private constructor(
     readonly programs: Programs,
     readonly network: NamespaceNetwork,
+    private readonly cluster: Cluster,
     private readonly logFile: string,
   ) {
     this.installed = programs.first
@@ -86,25 +88,27 @@ export class Site {
 
   /** Resolves when three nodes run. */
   static async create(programs: Programs, logFile: string): Promise<Site> {
-    const site = new Site(programs, await NamespaceNetwork.open(machinesMax), logFile)
+    const network = await NamespaceNetwork.open(machinesMax)
+    const cluster = await Cluster.create({ count: machinesMax, network, optionsOf: ({ id }) => site.#optionsOf(id) })
+    const site: Site = new Site(programs, network, cluster, logFile)
     for (const _ of firstIds) await site.#addMachine()
-    await site.#ottla(["security", "init", "--hosts", site.bootstrap, "--out", site.#cluster.folder])
+    await site.#ottla(["security", "init", "--hosts", site.bootstrap, "--out", site.#files.folder])
     for (const id of firstIds) appendFileSync(site.#settingsFile(id), `${scaledSettings.join("\n")}\n`)
     await Promise.all(site.machines.map((machine) => site.start(machine)))
     return site
   }
 
   get bootstrap(): string {
-    return this.#cluster.bootstrap
+    return this.#files.bootstrap
   }
 
   get caFile(): string {
-    return join(this.#cluster.folder, "ca.pem")
+    return join(this.#files.folder, "ca.pem")
   }
 
   get admin(): library.Admin {
     if (this.#operator === undefined) {
-      const client = this.#cluster.client(this.#logger("admin"))
+      const client = this.#files.client(this.#logger("admin"))
       this.#operator = { client, admin: client.admin() }
     }
     return this.#operator.admin
@@ -135,12 +139,12 @@ export class Site {
 
   /** Runs `ottla` as the administrator, and returns its output. Rejects unless the exit code is 0. */
   command(...words: string[]): Promise<string> {
-    return this.#ottla([...words, ...this.#cluster.adminFlags])
+    return this.#ottla([...words, ...this.#files.adminFlags])
   }
 
   /** Like `command`, for one that may fail. */
   attempt(...words: string[]): Promise<RunResult> {
-    return this.#run([...words, ...this.#cluster.adminFlags])
+    return this.#run([...words, ...this.#files.adminFlags])
   }
 
   async createTopic(name: string, partitions: number, configs: Record<string, string> = {}): Promise<void> {
@@ -168,21 +172,24 @@ export class Site {
   }
 
   /** Copies the folder of the node to its machine, and starts the node there. Resolves when it is ready. */
-  async start(machine: Machine): Promise<void> {
-    const { id, disk } = machine
-    const host = this.hostOf(machine)
+  start({ id, disk, node }: Machine): Promise<void> {
+    cpSync(join(this.#files.folder, `node-${id}`), disk.path, { recursive: true })
+    return node.start()
+  }
+
+  #optionsOf(id: number): BrokerOptions {
+    const machine = this.machines.find((each) => each.id === id)!
+    const [host, folder] = [this.hostOf(machine), machine.disk.path]
     const named = ["unshare", "--uts", "sh", "-ec", 'hostname "$0"; exec "$@"', host]
-    cpSync(join(this.#cluster.folder, `node-${id}`), disk.path, { recursive: true })
-    machine.node = new BrokerProcess({
+    return {
       ...{ host, port: clientPort, httpPort: clientPort + portOffsets.https },
-      ...{ folder: disk.path, dataDirectory: join(disk.path, "data") },
+      ...{ folder, dataDirectory: join(folder, "data") },
       program: join(this.installed, "dist/ottla.js"),
       commandPrefix: [...this.network.commandPrefix(id), ...named],
       // Linux shares the cores between sessions, so a node that starts or copies does not starve the others.
       spawn: { detached: true, env: machine.slowDisk.env },
-    })
-    machine.node.onLine((line) => this.log(`node ${id}`, line))
-    await machine.node.printed(readyLine)
+      onLine: (line) => this.log(`node ${id}`, line),
+    }
   }
 
   /** Starts a further broker that is also a controller. */
@@ -213,10 +220,10 @@ export class Site {
   async renameAll(): Promise<void> {
     await this.#operator?.client.close()
     this.#operator = undefined
-    await Promise.all(this.machines.map(({ node }) => node!.stop()))
+    await Promise.all(this.machines.map(({ node }) => node.stop()))
     const before = this.#domain
     this.#domain = "second.test"
-    const files = [join(this.#cluster.folder, "nodes.json"), ...this.machines.map(({ id }) => this.#settingsFile(id))]
+    const files = [join(this.#files.folder, "nodes.json"), ...this.machines.map(({ id }) => this.#settingsFile(id))]
     for (const file of files) writeFileSync(file, readFileSync(file, "utf8").replaceAll(before, this.#domain))
     await this.#security("renew")
     for (const machine of this.machines) await this.renumber(machine)
@@ -227,6 +234,7 @@ export class Site {
     expect(this.#lastId < machinesMax, `the site has only ${machinesMax} machines`)
     const machine: Machine = {
       id: ++this.#lastId,
+      node: this.cluster.node(this.#lastId),
       disk: await SmallFileSystem.mount("tmpfs", diskSize),
       slowDisk: new SlowDisk(this.programs.slowSyncs),
     }
@@ -240,12 +248,12 @@ export class Site {
     const lines = this.machines.map((each) => `${this.network.brokerListener(each.id).bind.host} ${this.hostOf(each)}`)
     const hosts = ["127.0.0.1 localhost", ...lines].join("\n").padEnd(hostsFileBytes, "\n")
     writeFileSync(join(tmpdir(), "hosts"), hosts, { flag: "r+" })
-    const { places } = this.#cluster
+    const { places } = this.#files
     places.splice(0, places.length, ...this.machines.map((each) => ({ host: this.hostOf(each), port: clientPort })))
   }
 
   #settingsFile(id: number): string {
-    return join(this.#cluster.folder, `node-${id}`, "server.properties")
+    return join(this.#files.folder, `node-${id}`, "server.properties")
   }
 
   #logger(source: string): Pick<library.ClientOptions, "logger"> {
@@ -254,7 +262,7 @@ export class Site {
   }
 
   #security(...words: string[]): Promise<string> {
-    return this.#ottla(["security", ...words, "--dir", this.#cluster.folder])
+    return this.#ottla(["security", ...words, "--dir", this.#files.folder])
   }
 
   async #ottla(words: readonly string[]): Promise<string> {

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises"
 import { nameOf, readState } from "../../src/client/admin/placement/read-state.js"
 import { readUsage } from "../../src/client/admin/placement/usage.js"
 import { until } from "../../verify/harness/until.js"
-import { clients } from "../cluster/network.js"
+import { clients } from "../../verify/harness/cluster-network.js"
 import type { SeededRandom } from "../random.js"
 import { succeeded } from "../upgrade/stage.js"
 import { expect, expectEqual, tail, temporaryDirectory } from "../work.js"
@@ -103,7 +103,7 @@ async function upgrade({ site, ledger }: Scene): Promise<string> {
   const requests = temporaryDirectory("restarts")
   const restart = async (machine: Machine): Promise<void> => {
     await until(`the turn of node ${machine.id}`, () => existsSync(join(requests, String(machine.id))))
-    await machine.node!.stop()
+    await machine.node.stop()
     await site.start(machine)
   }
   await Promise.all([
@@ -132,7 +132,7 @@ async function expectHealthSays({ site, ledger }: Scene, pattern: RegExp): Promi
 
 async function kill(scene: Scene): Promise<string> {
   const { machine, name } = await choose(scene)
-  await machine.node!.kill()
+  await machine.node.kill()
   await expectFailOver(scene, machine)
   await expectHealthSays(scene, /not in sync/)
   await scene.site.start(machine)
@@ -179,9 +179,9 @@ async function damagedBlock({ site, ledger }: Scene): Promise<string> {
   const placed = async () => succeeded(await site.admin.describeTopics([damagedTopic]))[0]!.partitions[0]!
   const { replicas } = await placed()
   const machine = site.machines.find(({ id }) => id === replicas[0])!
-  const damage = new Damage(client, machine.node!.options.dataDirectory)
+  const damage = new Damage(client, machine.node.options.dataDirectory)
   await damage.fill()
-  await machine.node!.stop()
+  await machine.node.stop()
   damage.changeBit()
   await site.start(machine)
   await ledger.waitFor(`node ${machine.id} leads the damaged partition`, async () => {
@@ -200,7 +200,7 @@ async function damagedBlock({ site, ledger }: Scene): Promise<string> {
 
 async function newAddress(scene: Scene): Promise<string> {
   const { machine, name } = await choose(scene)
-  await machine.node!.stop()
+  await machine.node.stop()
   await scene.site.renumber(machine)
   await scene.site.start(machine)
   return name
@@ -224,7 +224,7 @@ async function lateReturn(scene: Scene): Promise<string> {
   const { machine, name } = await choose(scene)
   // Only this step needs tombstones that expire during an absence.
   await site.command("config", "set", `topic/${compactedTopic}`, "delete.retention.ms=1000")
-  await machine.node!.stop()
+  await machine.node.stop()
   await Promise.all([expectFailOver(scene, machine), sleep(absenceMs)])
   await expectHealthSays(scene, /warning: .*tombstones/)
   await site.start(machine)
@@ -247,7 +247,7 @@ async function drain(scene: Scene): Promise<string> {
   for (const { disk } of others) disk.giveSpaceBack()
   await untilMeasured(scene)
   await site.command(...command)
-  await machine.node!.stop()
+  await machine.node.stop()
   await site.removeNode(machine)
   return name
 }
@@ -269,7 +269,7 @@ async function lostNode(scene: Scene): Promise<string> {
   const { site, ledger } = scene
   const machine = site.machines[0]!
   const absence = "ottla.balancer.broker.absence.ms"
-  await machine.node!.kill()
+  await machine.node.kill()
   await expectFailOver(scene, machine)
   await expectHealthSays(scene, /not in sync.*is absent and may return/s)
   ledger.endFault()

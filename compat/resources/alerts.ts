@@ -13,8 +13,7 @@ import { ownProgram } from "../../verify/harness/broker-process.js"
 import { RunningTool } from "../../verify/harness/running-tool.js"
 import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
-import { Cluster, type ClusterNode } from "../cluster/cluster.js"
-import { plainNetwork } from "../cluster/open-network.js"
+import { Cluster, type ClusterNode } from "../../verify/harness/cluster.js"
 import {
   atEnd,
   expect,
@@ -286,9 +285,8 @@ export const alerts: Check = {
       if (status !== 0) throw new Skip("a small disk needs the permission to mount")
       return atEnd(() => spawnSync("umount", ["--lazy", path]))
     })
-    const targets = [await freePort(), await freePort(), await freePort()].map((port) => `127.0.0.1:${port}`)
-    const settingsOf = (id: number) => ({ "ottla.http.listeners": `http://${targets[id - 1]}` })
-    const cluster = new Cluster({ network: await plainNetwork(), directories, settingsOf })
+    const cluster = await Cluster.create({ folders: directories })
+    const targets = cluster.nodes.map(({ httpPort }) => `127.0.0.1:${httpPort}`)
     const runnerTarget = `127.0.0.1:${await freePort()}`
     const prometheus = await Prometheus.start(rules, targets, [runnerTarget])
     const client = new Client({ bootstrap: cluster.bootstrap, logger: {} })
@@ -305,7 +303,7 @@ export const alerts: Check = {
     } finally {
       await client.close()
       await prometheus.process.kill()
-      for (const node of cluster.nodes) if (node.isAlive) await node.kill()
+      await cluster.kill()
       for (const unmount of unmounts) unmount()
     }
   },

@@ -38,7 +38,8 @@ async function descriptors(nodes: LimitedNodes): Promise<string> {
 
 async function connections(nodes: LimitedNodes): Promise<string> {
   await nodes.createTopic(3)
-  const controller = nodes.cluster?.node(await new ClusterView(nodes.bootstrap).controller())
+  const isCluster = nodes.brokers.length > 1
+  const controller = isCluster ? nodes.cluster.node(await new ClusterView(nodes.bootstrap).controller()) : undefined
   const full = nodes.brokers.filter((broker) => broker !== controller?.process)
   const leak = (): Promise<unknown> => Promise.all(full.map(({ port }) => nodes.connect(port)))
   for (let count = 0; count < 150; count++) await leak()

@@ -3,13 +3,15 @@ import { spawnSync } from "node:child_process"
 import { mkdirSync, readdirSync, renameSync } from "node:fs"
 import { join } from "node:path"
 import { brokerPortStride } from "../../src/core/config/node-brokers.js"
-import { BrokerProcess, ownProgram } from "../../verify/harness/broker-process.js"
+import { type BrokerOptions, ownProgram } from "../../verify/harness/broker-process.js"
+import { plainNetwork } from "../../verify/harness/cluster-network.js"
+import { Cluster } from "../../verify/harness/cluster.js"
 import { freePortRange } from "../../verify/harness/free-port.js"
-import { type Voter, voterSettings } from "../../verify/harness/kafka-process.js"
+import { voterSettings } from "../../verify/harness/kafka-process.js"
 import { buildRelease, releases } from "../../verify/promises/releases.js"
 import type { Check } from "../check.js"
 import { startKafka } from "../kafka.js"
-import { atEnd, expect, expectEqual, freePort, onPath, run, runOk, Skip, temporaryDirectory } from "../work.js"
+import { atEnd, expect, expectEqual, onPath, run, runOk, Skip, temporaryDirectory } from "../work.js"
 import { onOneAndThree, Site } from "./site.js"
 
 /** This driver also lists all names in lower case. */
@@ -40,29 +42,28 @@ async function twoSpellings(site: Site): Promise<string> {
 
 /** Machines with the directory `data` in a folder of their own. */
 class Machines {
-  private constructor(readonly all: readonly (Voter & { readonly home: string })[]) {}
+  #options: BrokerOptions = {}
+
+  private constructor(readonly cluster: Cluster) {}
 
   static async of(count: number): Promise<Machines> {
-    const all = []
-    for (let nodeId = 1; nodeId <= count; nodeId++) {
-      const port = await freePortRange(brokerPortStride + 1)
-      all.push({ nodeId, port, controllerPort: await freePort(), home: temporaryDirectory("machine") })
-    }
-    return new Machines(all)
+    const network = await plainNetwork(count, () => freePortRange(brokerPortStride + 1))
+    // With one replica, a broker that lacks its folder lacks records.
+    const settings = { "default.replication.factor": "1" }
+    const machines: Machines = new Machines(
+      await Cluster.create({ count, network, settings, optionsOf: () => machines.#options }),
+    )
+    return machines
   }
 
   /** A path on the first machine. */
   path(name: string): string {
-    return join(this.all[0]!.home, name)
+    return join(this.cluster.node(1).folder, name)
   }
 
   async run(brokers: number, steps: (site: Site) => Promise<unknown>, program?: string): Promise<void> {
-    const flags = ["--brokers", String(brokers)]
-    const nodes = this.all.map((own) => {
-      const settings = { ...voterSettings(own, this.all), "default.replication.factor": "1" }
-      return BrokerProcess.start({ program, flags, settings, port: own.port, dataDirectory: join(own.home, "data") })
-    })
-    await new Site(await Promise.all(nodes)).run(steps, nodes.length === 1 ? "stop" : undefined)
+    this.#options = { program, flags: ["--brokers", String(brokers)] }
+    await new Site(this.cluster).run(steps, this.cluster.nodes.length === 1 ? "stop" : undefined)
   }
 }
 
@@ -88,7 +89,7 @@ async function moreBrokers(count: number): Promise<string> {
   const machines = await Machines.of(count)
   await machines.run(1, write("before"))
   await machines.run(2, write("after"))
-  for (const { home } of machines.all) expectEqual(readdirSync(home), ["data"], "folders of a machine")
+  for (const { folder } of machines.cluster.nodes) expectEqual(readdirSync(folder), ["data"], "folders of a machine")
   await machines.run(2, read("before", "after"))
   if (count > 1) return "200 of 200 records in log.dirs"
   const refusal = await machines.run(1, read()).then(() => "started", String)
@@ -101,8 +102,9 @@ async function moreBrokers(count: number): Promise<string> {
 }
 
 async function inKafka(machines: Machines): Promise<void> {
-  const own = machines.all[0]!
-  const settings = voterSettings(own, [own])
+  const { cluster } = machines
+  const own = cluster.node(1).address
+  const settings = voterSettings(own.port, cluster.network.controllerListener(1).bind.port)
   const first = await startKafka(machines.path("data"), settings, { port: own.port, isForOttla: true })
   const port = own.port + brokerPortStride
   const listeners = `PLAINTEXT://127.0.0.1:${port}`
@@ -114,7 +116,8 @@ async function inKafka(machines: Machines): Promise<void> {
     "advertised.listeners": listeners,
   }
   const second = await startKafka(machines.path(inside), ofSecond, { port })
-  await new Site([], first.bootstrap).run(read("old"))
+  const site = new Site(cluster)
+  await read("old")(site).finally(() => site.end())
   for (const kafka of [second, first]) await kafka.stop()
 }
 
@@ -142,7 +145,9 @@ async function earlierFolders(): Promise<string> {
 
 async function letterCase(): Promise<string> {
   const folder = await mountIgnoringCase()
-  return onOneAndThree(async (count) => (await Site.start(count, folder)).run(twoSpellings))
+  return onOneAndThree(async (count) =>
+    new Site(await Cluster.create({ count, home: join(folder, `${count}`) })).run(twoSpellings),
+  )
 }
 
 export const folderChecks: readonly Check[] = [

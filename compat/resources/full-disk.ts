@@ -11,8 +11,7 @@ import { FullDiskUser } from "../../src/programs/node/fixtures/full-disk-user.js
 import { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
-import { Cluster, nodeCount } from "../cluster/cluster.js"
-import { plainNetwork } from "../cluster/open-network.js"
+import { Cluster, nodeCount } from "../../verify/harness/cluster.js"
 import { expect, temporaryDirectory } from "../work.js"
 import { type FileSystemKind, SmallFileSystem } from "./small-file-system.js"
 
@@ -40,7 +39,7 @@ async function oneNode(kind: FileSystemKind, more: Record<string, string> = {}):
 
 async function threeNodes(kind: FileSystemKind): Promise<Site> {
   const disks = await Promise.all(Array.from({ length: nodeCount }, () => SmallFileSystem.mount(kind)))
-  const cluster = new Cluster({ network: await plainNetwork(), directories: disks.map(({ path }) => path), settings })
+  const cluster = await Cluster.create({ folders: disks.map(({ path }) => path), settings })
   await cluster.start()
   const processes = (): BrokerProcess[] => cluster.nodes.map(({ process }) => process)
   return { bootstrap: cluster.bootstrap, disks, processes, start: () => cluster.start() }

@@ -5,11 +5,10 @@ import { join } from "node:path"
 import { Client } from "../../src/client/index.js"
 import { createNodeEnv } from "../../src/core/env/node/index.js"
 import { WireClient } from "../../src/core/net/wire-client.js"
-import { BrokerProcess, type Settings } from "../../verify/harness/broker-process.js"
-import { Cluster } from "../cluster/cluster.js"
-import { plainNetwork } from "../cluster/open-network.js"
+import type { BrokerProcess, Settings } from "../../verify/harness/broker-process.js"
+import { Cluster } from "../../verify/harness/cluster.js"
 import { ClusterView } from "../cluster/view.js"
-import { Skip, temporaryDirectory } from "../work.js"
+import { Skip } from "../work.js"
 
 export interface Limits {
   readonly settings?: Settings
@@ -31,9 +30,8 @@ function memoryGroup(bytes: number): string {
 }
 
 export class LimitedNodes {
-  cluster: Cluster | undefined
+  cluster!: Cluster
   client!: Client
-  #single: BrokerProcess[] = []
   readonly #groups: string[] = []
   readonly #connections: WireClient[] = []
 
@@ -43,31 +41,25 @@ export class LimitedNodes {
       memoryBytes === undefined
         ? [...commandPrefix]
         : ["sh", "-c", 'echo $$ > "$0/cgroup.procs" && exec "$@"', this.#groups[id - 1]!]
-    if (count === 1) this.#single = [await BrokerProcess.start({ settings, commandPrefix: prefixOf(1) })]
-    else {
-      const directories = [1, 2, 3].map(() => temporaryDirectory("budgets"))
-      this.cluster = new Cluster({
-        network: { ...(await plainNetwork()), commandPrefix: prefixOf },
-        directories,
-        settings,
-      })
-      await this.cluster.start()
-    }
+    this.cluster = await Cluster.create({ count, settings, optionsOf: ({ id }) => ({ commandPrefix: prefixOf(id) }) })
+    await this.cluster.start()
     this.client = new Client({ bootstrap: this.bootstrap })
   }
 
   get brokers(): BrokerProcess[] {
-    return this.cluster?.nodes.map(({ process }) => process) ?? this.#single
+    return this.cluster.nodes.map(({ process }) => process)
   }
 
   get bootstrap(): string {
-    return this.brokers.map(({ bootstrap }) => bootstrap).join(",")
+    return this.cluster.bootstrap
   }
 
   /** Creates the topic "t". Returns the leader of its first partition. */
   async createTopic(partitions: number): Promise<BrokerProcess> {
     await new ClusterView(this.bootstrap).ask((client) => client.createTopic("t", partitions))
-    return this.brokers[this.cluster ? (await new ClusterView(this.bootstrap).inSync("t"))[0]!.leader - 1 : 0]!
+    return this.brokers[
+      this.brokers.length > 1 ? (await new ClusterView(this.bootstrap).inSync("t"))[0]!.leader - 1 : 0
+    ]!
   }
 
   async connect(port: number): Promise<WireClient> {
@@ -79,7 +71,7 @@ export class LimitedNodes {
   async close(): Promise<void> {
     for (const connection of this.#connections) connection.close()
     await this.client?.close()
-    for (const broker of this.brokers) await broker.kill()
+    await this.cluster?.kill()
     for (const group of this.#groups) rmdirSync(group)
   }
 }

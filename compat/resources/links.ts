@@ -2,8 +2,10 @@
 import { randomBytes } from "node:crypto"
 import { setTimeout as sleep } from "node:timers/promises"
 import { Kafka } from "../../src/client/kafkajs/index.js"
+import type { Settings } from "../../verify/harness/broker-process.js"
+import { Cluster } from "../../verify/harness/cluster.js"
 import type { Check } from "../check.js"
-import { expect, expectEqual, freePort, runOk, temporaryDirectory } from "../work.js"
+import { expect, expectEqual, freePort, runOk } from "../work.js"
 import { FaultyProxy } from "./faulty-proxy.js"
 import { onOneAndThree, Site } from "./site.js"
 
@@ -150,17 +152,24 @@ async function keptSchemas(site: Site): Promise<string> {
 async function behindProxy(count: number, steps: (site: Site, proxy: FaultyProxy) => Promise<string>): Promise<string> {
   const proxy = new FaultyProxy()
   try {
-    const site = await Site.start(count, temporaryDirectory("links"), async ({ port, controllerPort }) => {
-      const inner = `NODES://127.0.0.1:${await freePort()}`
-      return {
-        listeners: `PLAINTEXT://127.0.0.1:${port},${inner},CONTROLLER://127.0.0.1:${controllerPort}`,
-        "advertised.listeners": `PLAINTEXT://127.0.0.1:${await proxy.open(port)},${inner}`,
+    const listeners = new Map<number, Settings>()
+    const cluster = await Cluster.create({
+      count,
+      settings: {
         "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,NODES:PLAINTEXT,CONTROLLER:PLAINTEXT",
         "inter.broker.listener.name": "NODES",
-      }
+        "transaction.state.log.num.partitions": "1",
+      },
+      optionsOf: ({ id }) => ({ settings: listeners.get(id)! }),
     })
-    site.bootstrap = `127.0.0.1:${proxy.ports[0]}`
-    return await site.run(() => steps(site, proxy))
+    for (const node of cluster.nodes) {
+      const inner = `NODES://127.0.0.1:${await freePort()}`
+      listeners.set(node.id, {
+        listeners: `${node.listeners},${inner}`,
+        "advertised.listeners": `PLAINTEXT://127.0.0.1:${await proxy.open(node.address.port)},${inner}`,
+      })
+    }
+    return await new Site(cluster, `127.0.0.1:${proxy.ports[0]}`).run((site) => steps(site, proxy))
   } finally {
     proxy.close()
   }

@@ -7,9 +7,8 @@ import { readHealth } from "../../src/client/admin/placement/read-state.js"
 import { Client } from "../../src/client/index.js"
 import { until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
-import { Cluster, nodeCount } from "../cluster/cluster.js"
+import { Cluster, nodeCount } from "../../verify/harness/cluster.js"
 import { pause } from "../cluster/faults.js"
-import { plainNetwork } from "../cluster/open-network.js"
 import { ClusterView } from "../cluster/view.js"
 import { expect, expectEqual } from "../work.js"
 import { SmallFileSystem } from "./small-file-system.js"
@@ -66,7 +65,7 @@ async function fillOne(cluster: Cluster, disks: readonly SmallFileSystem[], isCo
 
   disks[id - 1]!.giveSpaceBack()
   await view.inSync(topic)
-  await Promise.all(cluster.nodes.map((node) => node.kill()))
+  await cluster.kill()
   await cluster.start()
   const read: string[] = []
   for await (const { key } of client.consumer({ topics: [topic], until: "latest" })) read.push(String(key))
@@ -76,12 +75,12 @@ async function fillOne(cluster: Cluster, disks: readonly SmallFileSystem[], isCo
 
 async function inCluster(isController: boolean, settings: Record<string, string>): Promise<string> {
   const disks = await Promise.all(Array.from({ length: nodeCount }, () => SmallFileSystem.mount("tmpfs")))
-  const cluster = new Cluster({ network: await plainNetwork(), directories: disks.map(({ path }) => path), settings })
+  const cluster = await Cluster.create({ folders: disks.map(({ path }) => path), settings })
   try {
     await cluster.start()
     return await fillOne(cluster, disks, isController)
   } finally {
-    for (const node of cluster.nodes) if (node.isAlive) await node.kill()
+    await cluster.kill()
   }
 }
 

@@ -1,9 +1,7 @@
 /** Runs one node or three for the checks of folders and links, and reads their topics. */
-import { join } from "node:path"
 import { Client } from "../../src/client/index.js"
-import { BrokerProcess, type Settings } from "../../verify/harness/broker-process.js"
-import { type Voter, voterSettings } from "../../verify/harness/kafka-process.js"
-import { freePort } from "../work.js"
+import type { BrokerProcess } from "../../verify/harness/broker-process.js"
+import type { Cluster } from "../../verify/harness/cluster.js"
 
 const nodeCounts = [1, 3] as const
 
@@ -11,25 +9,12 @@ export class Site {
   readonly #clients: Client[] = []
 
   constructor(
-    public nodes: readonly BrokerProcess[],
-    public bootstrap: string = nodes[0]!.bootstrap,
+    private readonly cluster: Cluster,
+    readonly bootstrap: string = cluster.bootstrap,
   ) {}
 
-  /** The data directories are in `home`. */
-  static async start(count: number, home: string, settingsOf?: (own: Voter) => Promise<Settings>): Promise<Site> {
-    const voters: Voter[] = []
-    for (let nodeId = 1; nodeId <= count; nodeId++)
-      voters.push({ nodeId, port: await freePort(), controllerPort: await freePort() })
-    const nodes = voters.map(async (own) => {
-      const settings = {
-        ...voterSettings(own, voters),
-        "default.replication.factor": String(count),
-        "transaction.state.log.num.partitions": "1",
-        ...(await settingsOf?.(own)),
-      }
-      return BrokerProcess.start({ port: own.port, dataDirectory: join(home, String(own.port)), settings })
-    })
-    return new Site(await Promise.all(nodes))
+  get nodes(): readonly BrokerProcess[] {
+    return this.cluster.processes
   }
 
   client(): Client {
@@ -46,16 +31,17 @@ export class Site {
 
   async killAndStart(): Promise<void> {
     await this.end()
-    this.nodes = await Promise.all(this.nodes.map(({ options }) => BrokerProcess.start(options)))
+    await this.cluster.start()
   }
 
   async end(how: "kill" | "stop" = "kill"): Promise<void> {
     await Promise.all(this.#clients.splice(0).map((client) => client.close()))
-    await Promise.all(this.nodes.map((node) => node[how]()))
+    await this.cluster[how]()
   }
 
-  /** Ends the nodes after `steps`. */
+  /** Starts the nodes, and ends them after `steps`. */
   async run<T>(steps: (site: Site) => Promise<T>, how?: "stop"): Promise<T> {
+    await this.cluster.start()
     try {
       return await steps(this)
     } finally {

@@ -2,8 +2,9 @@
 import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { Client, type ClientOptions } from "../../src/client/index.js"
+import { Cluster } from "../../verify/harness/cluster.js"
 import { freePortRange } from "../../verify/harness/free-port.js"
-import { BrokerProcess } from "../../verify/harness/broker-process.js"
+import type { BrokerProcess } from "../../verify/harness/broker-process.js"
 import { repository, runOk, temporaryDirectory } from "../work.js"
 
 export interface Place {
@@ -24,10 +25,14 @@ export async function loopbackPlace(): Promise<Place> {
 
 export class CreatedCluster {
   readonly folder = temporaryDirectory("secured")
-  /** In the order of `places`. */
-  readonly nodes: BrokerProcess[] = []
+  #cluster: Cluster | undefined
 
   constructor(readonly places: Place[]) {}
+
+  /** In the order of `places`. */
+  get nodes(): BrokerProcess[] {
+    return this.#cluster!.nodes.map(({ process }) => process)
+  }
 
   get bootstrap(): string {
     return this.places.map(({ host, port }) => `${host}:${port}`).join(",")
@@ -52,21 +57,20 @@ export class CreatedCluster {
 
   async create(): Promise<void> {
     await ottla("security", "init", "--hosts", this.bootstrap, "--out", this.folder)
+    this.#cluster = await Cluster.create({
+      count: this.places.length,
+      home: this.folder,
+      optionsOf: ({ id, folder }) => ({ ...this.places[id - 1], folder }),
+    })
     await this.start()
   }
 
   /** Starts the nodes that do not run. */
-  async start(): Promise<void> {
-    await Promise.all(
-      this.places.map(async (place, index) => {
-        if (this.nodes[index]?.isAlive) return
-        const folder = join(this.folder, `node-${index + 1}`)
-        this.nodes[index] = await BrokerProcess.start({ ...place, folder, dataDirectory: join(folder, "data") })
-      }),
-    )
+  start(): Promise<void> {
+    return this.#cluster!.start()
   }
 
   async kill(): Promise<void> {
-    await Promise.all(this.nodes.map((node) => node.kill()))
+    await this.#cluster?.kill()
   }
 }

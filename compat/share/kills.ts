@@ -5,14 +5,12 @@
  * lost, and none may be delivered more often than its limit or twice with the same count. With Kafka's dead
  * letters, they also reject records, and each record that is not accepted must have a letter.
  */
-import { mkdirSync } from "node:fs"
-import { join } from "node:path"
 import { setTimeout as sleep } from "node:timers/promises"
 import { Client } from "../../src/client/index.js"
-import { BrokerProcess } from "../../verify/harness/broker-process.js"
+import { Cluster } from "../../verify/harness/cluster.js"
 import { until } from "../../verify/harness/until.js"
 import { type Address, withClient } from "../../verify/harness/wire-client.js"
-import { expect, freePort, temporaryDirectory } from "../work.js"
+import { expect } from "../work.js"
 import { alter, groupSettings, letterTopic, topicSettings } from "./letter-steps.js"
 import { accept, batchOf, coordinatorOf, createQueue, joinGroup, newMemberId, numbers } from "./setup.js"
 import { type Queue, reject, release, shareSettings, topicMetadata, untilFinished } from "./setup.js"
@@ -58,54 +56,6 @@ export class History {
             : undefined
       return problem === undefined ? [] : [`record ${offset} ${problem}; its delivery counts: ${counts.join(" ")}`]
     })
-  }
-}
-
-export class Nodes {
-  readonly #processes = new Map<number, BrokerProcess>()
-
-  private constructor(
-    readonly addresses: readonly Address[],
-    private readonly controllerPorts: readonly number[],
-    private readonly directory: string,
-  ) {}
-
-  static async start(count: number, directory: string): Promise<Nodes> {
-    const ports: number[] = []
-    while (ports.length < 2 * count) ports.push(await freePort())
-    const addresses = ports.slice(0, count).map((port) => ({ host: "127.0.0.1", port }))
-    const nodes = new Nodes(addresses, ports.slice(count), directory)
-    await Promise.all(numbers(count, 1).map((id) => nodes.start(id)))
-    return nodes
-  }
-
-  async start(id: number): Promise<void> {
-    const { port } = this.addresses[id - 1]!
-    const dataDirectory = join(this.directory, `node-${id}`)
-    mkdirSync(dataDirectory, { recursive: true })
-    const settings = {
-      ...shareSettings,
-      "node.id": String(id),
-      "process.roles": "broker,controller",
-      listeners: `PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${this.controllerPorts[id - 1]}`,
-      "controller.quorum.voters": this.controllerPorts.map((each, at) => `${at + 1}@127.0.0.1:${each}`).join(),
-    }
-    this.#processes.set(id, await BrokerProcess.start({ port, dataDirectory, settings }))
-  }
-
-  async kill(id: number): Promise<void> {
-    const process = this.#processes.get(id)!
-    expect(process.isAlive, `node ${id} ended by itself:\n${process.lastLines}`)
-    this.#processes.delete(id)
-    await process.kill()
-  }
-
-  pidOf(id: number): number {
-    return this.#processes.get(id)!.pid
-  }
-
-  async killAll(): Promise<void> {
-    await Promise.all([...this.#processes.keys()].map((id) => this.kill(id)))
   }
 }
 
@@ -192,11 +142,13 @@ async function checkLetters(client: Client, records: number): Promise<string> {
 export async function killUnderLoad(
   nodeCount: number,
   kills: number,
-  directory = temporaryDirectory("share-kills"),
+  home?: string,
   hasLetters = false,
 ): Promise<KillResult> {
-  const nodes = await Nodes.start(nodeCount, directory)
-  const first = nodes.addresses[0]!
+  await using cluster = await Cluster.create({ count: nodeCount, home, settings: shareSettings })
+  await cluster.start()
+  const addresses = cluster.nodes.map(({ address }) => address)
+  const first = addresses[0]!
   const records = (kills + 1) * recordsPerKill
   const queue = await withClient(first, async (client) => {
     const created = await createQueue(client, "jobs", { replicas: nodeCount })
@@ -206,7 +158,7 @@ export async function killUnderLoad(
     return created
   })
   if (hasLetters) await withOttlaClient(first, (client) => enableLetters(client, nodeCount))
-  const load = new Load(nodes.addresses, queue, hasLetters)
+  const load = new Load(addresses, queue, hasLetters)
   let letters: string | undefined
   const gapsMs: number[] = []
   try {
@@ -214,17 +166,18 @@ export async function killUnderLoad(
       await load.longestGapMs(0)
       const victim = await victimOf(first, queue, kill % 2 === 0 ? "leader" : "coordinator")
       const killedMs = performance.now()
-      await nodes.kill(victim)
+      cluster.expectAlive()
+      await cluster.node(victim).kill()
       if (nodeCount > 1) gapsMs.push(await load.longestGapMs(killedMs))
-      await nodes.start(victim)
+      await cluster.start()
       await untilInSync(first, nodeCount)
     }
     load.isHurried = true
     await withClient(first, (client) => untilFinished(client, queue))
+    cluster.expectAlive()
     if (hasLetters) letters = await withOttlaClient(first, (client) => checkLetters(client, records))
   } finally {
     await load.end()
-    await nodes.killAll()
   }
   const problems = load.history.problems(records, kills)
   expect(problems.length === 0, `${problems.length} records break a rule:\n${problems.slice(0, 10).join("\n")}`)

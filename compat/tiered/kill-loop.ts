@@ -17,10 +17,9 @@ import {
 import { SeededRandom } from "../../src/core/sim/random.js"
 import { segmentStates } from "../../src/broker/storage/tiered/remote-segment.js"
 import { eventually } from "../../verify/harness/until.js"
-import { Cluster, type ClusterNode } from "../cluster/cluster.js"
-import { plainNetwork } from "../cluster/open-network.js"
+import { Cluster, type ClusterNode } from "../../verify/harness/cluster.js"
 import { ClusterView } from "../cluster/view.js"
-import { expect, expectEqual, repository, runOk, tail, temporaryDirectory } from "../work.js"
+import { expect, expectEqual, repository, runOk, tail } from "../work.js"
 import { History } from "./history.js"
 import { checkSearchByTime, readAll, readWithJava } from "./readers.js"
 import { type S3Product, S3Server } from "./s3-servers.js"
@@ -54,10 +53,7 @@ export interface LoopOptions {
 export async function tieredKillLoop(options: LoopOptions): Promise<string> {
   const server = await S3Server.start(options.product)
   const rules = await checkStoreRules(server, options.product)
-  const folder = temporaryDirectory("tiered")
-  const cluster = new Cluster({
-    network: await plainNetwork(),
-    directories: ["1", "2", "3"].map((id) => join(folder, id)),
+  const cluster = await Cluster.create({
     settings: { ...brokerSettings, ...server.brokerSettings() },
   })
   await cluster.start()
@@ -68,7 +64,7 @@ export async function tieredKillLoop(options: LoopOptions): Promise<string> {
     const logs = cluster.nodes.map(({ id, output }) => `node ${id}:\n${tail(output, 12)}`)
     throw new Error([`seed ${options.seed}: ${(error as Error).message}`, ...logs].join("\n"), { cause: error })
   } finally {
-    await Promise.all([server.kill(), ...cluster.nodes.map((node) => node.kill())])
+    await Promise.all([server.kill(), cluster.kill()])
     void client.close().catch(() => {})
   }
 }

@@ -3,8 +3,7 @@ import { mkdirSync, readdirSync, renameSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { Client } from "../../src/client/index.js"
 import { eventually } from "../../verify/harness/until.js"
-import { Cluster } from "../cluster/cluster.js"
-import { plainNetwork } from "../cluster/open-network.js"
+import { Cluster } from "../../verify/harness/cluster.js"
 import { ClusterView } from "../cluster/view.js"
 import { expect, expectEqual, repository, runOk, temporaryDirectory } from "../work.js"
 import { readAll } from "./readers.js"
@@ -57,9 +56,8 @@ class Site {
 async function withSite(story: (site: Site) => Promise<string>): Promise<string> {
   const folder = temporaryDirectory("lost-state")
   const root = join(folder, "store")
-  const cluster = new Cluster({
-    network: await plainNetwork(),
-    directories: ["1", "2", "3"].map((id) => join(folder, id)),
+  const cluster = await Cluster.create({
+    home: folder,
     settings: {
       "ottla.http.listeners": "",
       "remote.log.storage.system.enable": "true",
@@ -80,7 +78,7 @@ async function withSite(story: (site: Site) => Promise<string>): Promise<string>
     return await story(site)
   } finally {
     await client.close()
-    await Promise.all(cluster.nodes.map((node) => node.kill()))
+    await cluster.kill()
   }
 }
 
@@ -116,7 +114,7 @@ export const checkEmptyMountPoint = (): Promise<string> =>
     mkdirSync(root)
     await site.write()
     await site.expectRefusal()
-    await Promise.all(cluster.nodes.map((node) => node.kill()))
+    await cluster.kill()
     // Versions without markers leave neither file.
     rmSync(join(`${root}.away`, marker))
     for (const { directory } of cluster.nodes) rmSync(join(directory, "remote-store"), { force: true })

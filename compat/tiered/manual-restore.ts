@@ -82,7 +82,6 @@ async function startCluster(httpPort: number): Promise<Machines> {
       `log.dirs=${machines.dataOf(id)}`,
       `listeners=PLAINTEXT://127.0.0.1:${machines.port(id, 2)},CONTROLLER://127.0.0.1:${machines.port(id, 3)}`,
       `controller.quorum.voters=${ids.map((each) => `${each}@127.0.0.1:${machines.port(each, 3)}`).join()}`,
-      "default.replication.factor=3",
       ...(id === 1 ? [`ottla.http.listeners=http://127.0.0.1:${httpPort}`] : []),
       ...Object.entries(s3.brokerSettings()).map((setting) => setting.join("=")),
     ])

@@ -1,23 +1,18 @@
 /** Runs three nodes, each of any version, one broker as the source of mirrors, and one from a backup. */
-import { setMaxListeners } from "node:events"
 import { join } from "node:path"
-import { BrokerProcess, type Settings } from "../../verify/harness/broker-process.js"
+import type { BrokerOptions, Settings } from "../../verify/harness/broker-process.js"
+import { Cluster, type ClusterNode } from "../../verify/harness/cluster.js"
 import { freePort } from "../../verify/harness/free-port.js"
+import { threeReplicas } from "../../verify/harness/kafka-process.js"
 import { temporaryDirectory } from "../../verify/harness/processes.js"
-
-type Ports = Readonly<Record<"plain" | "controller" | "sasl" | "http", number>>
 
 export const nodeIds: readonly number[] = [1, 2, 3]
 
 export const sourceId = 4
 const restoredId = 5
-/** The processes that one check starts. Each listens for its end. */
-const startsMax = 20
 
 const firstSettings: Settings = {
   "auto.create.topics.enable": "false",
-  "default.replication.factor": "3",
-  "min.insync.replicas": "2",
   "offsets.topic.num.partitions": "3",
   "group.initial.rebalance.delay.ms": "0",
   // The new version must also read a snapshot of the old one.
@@ -44,38 +39,44 @@ const laterSettings: Settings = {
 /** For the features that 67cfb06 lacks. */
 const serviceSettings: Settings = { "ottla.query.secret": "the secret of the upgrade check" }
 
+/** The position in `releases` of the first one that chooses the replicas by itself. */
+const choosesReplicasFrom = 7
+
 export class UpgradedCluster {
   readonly folder: string = temporaryDirectory("upgrade")
   readonly store: string = join(this.folder, "objects")
-  readonly #nodes = new Map<number, BrokerProcess>()
-  readonly #ended = new AbortController()
+  /** These have the ids of this check. The source and the restored node are node 1 of their own clusters. */
+  readonly #nodes = new Map<number, ClusterNode>()
+  readonly #saslPorts = new Map<number, number>()
+  /** The root of the version with which each node starts. */
+  readonly #roots = new Map<number, string>()
 
-  private constructor(
-    readonly ports: ReadonlyMap<number, Ports>,
-    private readonly releaseIndex: number,
-  ) {
-    setMaxListeners(startsMax, this.#ended.signal)
-  }
+  private constructor(private readonly releaseIndex: number) {}
 
   /** `releaseIndex`: the position in `releases` of the version that the nodes have at first. */
   static async create(releaseIndex: number): Promise<UpgradedCluster> {
-    const ports = new Map<number, Ports>()
-    for (const id of [...nodeIds, sourceId, restoredId])
-      ports.set(id, {
-        plain: await freePort(),
-        controller: await freePort(),
-        sasl: await freePort(),
-        http: await freePort(),
+    const all = new UpgradedCluster(releaseIndex)
+    for (const ids of [nodeIds, [sourceId], [restoredId]]) {
+      const { nodes } = await Cluster.create({
+        count: ids.length,
+        folders: ids.map((id) => join(all.folder, `node-${id}`)),
+        optionsOf: ({ id }) => all.#optionsOf(ids[id - 1]!),
       })
-    return new UpgradedCluster(ports, releaseIndex)
+      for (const [index, id] of ids.entries()) {
+        all.#nodes.set(id, nodes[index]!)
+        all.#saslPorts.set(id, await freePort())
+      }
+    }
+    return all
   }
 
   get hasLaterFeatures(): boolean {
     return this.releaseIndex > 0
   }
 
-  address(id: number, listener: keyof Ports): string {
-    return `127.0.0.1:${this.ports.get(id)![listener]}`
+  address(id: number, listener: "plain" | "sasl" | "http"): string {
+    const { address, httpPort } = this.#nodes.get(id)!
+    return `${address.host}:${{ plain: address.port, sasl: this.#saslPorts.get(id), http: httpPort }[listener]}`
   }
 
   get bootstrap(): string {
@@ -87,54 +88,40 @@ export class UpgradedCluster {
   }
 
   /** All versions of a node get the same settings. */
-  start(id: number, root: string): Promise<void> {
-    return this.#run(id, root, this.#settingsOf(id))
-  }
-
-  #settingsOf(id: number): Settings {
-    const listeners = `PLAINTEXT://${this.address(id, "plain")},CONTROLLER://${this.address(id, "controller")}`
+  #optionsOf(id: number): BrokerOptions {
+    const program = join(this.#roots.get(id)!, "dist/ottla.js")
+    if (id === sourceId) return { program, settings: { "offsets.topic.num.partitions": "1" } }
     const later: Settings = {
       ...laterSettings,
-      listeners: `${listeners},SASL_PLAINTEXT://${this.address(id, "sasl")}`,
+      listeners: `${this.#nodes.get(id)!.listeners},SASL_PLAINTEXT://${this.address(id, "sasl")}`,
       "rsm.config.storage.root": this.store,
     }
-    return {
+    const settings = {
       ...firstSettings,
-      listeners,
-      "node.id": String(id),
-      "controller.quorum.voters": nodeIds.map((each) => `${each}@${this.address(each, "controller")}`).join(","),
-      ...(this.hasLaterFeatures ? later : {}),
-      ...(this.releaseIndex > 1 ? serviceSettings : {}),
+      ...(this.releaseIndex < choosesReplicasFrom && threeReplicas),
+      ...(this.hasLaterFeatures && later),
+      ...(this.releaseIndex > 1 && serviceSettings),
     }
+    return { program, settings }
+  }
+
+  start(id: number, root: string): Promise<void> {
+    this.#roots.set(id, root)
+    return this.#nodes.get(id)!.start()
   }
 
   /** Starts node 1 again as a cluster of its own, after `restore` has filled its empty disk. Returns its address. */
   async startRestored(root: string, restore: (flags: string[]) => Promise<unknown>): Promise<string> {
-    const settings: Settings = {
-      ...this.#settingsOf(restoredId),
-      "node.id": "1",
-      "controller.quorum.voters": `1@${this.address(restoredId, "controller")}`,
-      "log.dirs": join(this.folder, `node-${restoredId}`),
-    }
+    this.#roots.set(restoredId, root)
+    const node = this.#nodes.get(restoredId)!
+    const settings = { ...node.options.settings, "log.dirs": node.directory }
     await restore(Object.entries(settings).flatMap(([name, value]) => ["--set", `${name}=${value}`]))
-    await this.#run(restoredId, root, settings)
+    await node.start()
     return this.address(restoredId, "plain")
   }
 
   startSource(root: string): Promise<void> {
-    return this.#run(sourceId, root, { "offsets.topic.num.partitions": "1" })
-  }
-
-  async #run(id: number, root: string, settings: Settings): Promise<void> {
-    const node = await BrokerProcess.start({
-      program: join(root, "dist/ottla.js"),
-      port: this.ports.get(id)!.plain,
-      dataDirectory: join(this.folder, `node-${id}`),
-      httpPort: this.ports.get(id)!.http,
-      settings,
-      killed: this.#ended.signal,
-    })
-    this.#nodes.set(id, node)
+    return this.start(sourceId, root)
   }
 
   async kill(id: number): Promise<void> {
@@ -147,7 +134,6 @@ export class UpgradedCluster {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#ended.abort()
-    await Promise.all([...this.#nodes.values()].map((node) => node.kill()))
+    await Promise.all(this.#nodes.values().map((node) => node.kill()))
   }
 }

@@ -43,6 +43,8 @@ export interface BrokerOptions {
   /** Words to put before the command, for example to run it in a network namespace. */
   readonly commandPrefix?: readonly string[]
   readonly spawn?: SpawnOptions
+  /** Gets each line of the output. */
+  readonly onLine?: (line: string) => void
   /** Kills the process, also during its start. */
   readonly killed?: AbortSignal | undefined
 }
@@ -67,6 +69,9 @@ function flagsOf({ host, port, httpPort, dataDirectory, settings, folder }: Chos
   return [...insecure, ...set({ listeners: `PLAINTEXT://127.0.0.1:${port}`, "log.dirs": dataDirectory, ...http })]
 }
 
+const nameOf = ({ settings }: BrokerOptions): string =>
+  settings?.["node.id"] === undefined ? "the broker" : `node ${settings["node.id"]}`
+
 export class BrokerProcess extends RunningTool {
   readonly port: number
   readonly bootstrap: string
@@ -78,10 +83,11 @@ export class BrokerProcess extends RunningTool {
     const { commandPrefix = [], nodeOptions = [], program = ownProgram, flags = [], killed } = options
     const [command, ...words] = [...commandPrefix, options.node ?? process.execPath, ...nodeOptions, program]
     const args = [...words, "server", "start", ...flagsOf(options), ...flags]
-    super("the broker", start(command!, args, { cwd: options.folder, ...options.spawn }))
+    super(nameOf(options), start(command!, args, { cwd: options.folder, ...options.spawn }))
     this.port = options.port
     this.bootstrap = `${options.host}:${options.port}`
     this.url = `http://127.0.0.1:${options.httpPort}`
+    if (options.onLine !== undefined) this.onLine(options.onLine)
     if (killed?.aborted) this.child.kill("SIGKILL")
     killed?.addEventListener("abort", () => this.child.kill("SIGKILL"))
   }

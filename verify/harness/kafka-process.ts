@@ -10,23 +10,30 @@ import { withClient } from "./wire-client.js"
 export const kafkaVersion = "4.4.0"
 const host = "127.0.0.1"
 
-export interface Voter {
-  readonly nodeId: number
-  readonly port: number
-  readonly controllerPort: number
+/** What a node of Apache Kafka needs to be broker and controller. Ottla needs none of it. */
+export const kafkaRoles: Settings = {
+  "process.roles": "broker,controller",
+  "controller.listener.names": "CONTROLLER",
+  "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL",
 }
 
-/** The settings of a node that is broker and controller. Ottla accepts them too. */
-export function voterSettings(own: Voter, voters: readonly Voter[], moreListeners: readonly string[] = []): Settings {
-  const listeners = [`PLAINTEXT://${host}:${own.port}`, ...moreListeners].join(",")
+/** With these, three nodes of Apache Kafka keep the replicas that Ottla keeps by default. */
+export const threeReplicas: Settings = { "default.replication.factor": "3", "min.insync.replicas": "2" }
+
+/** The settings of the only node of a cluster. Ottla accepts them too. */
+export function voterSettings(
+  port: number,
+  controllerPort: number,
+  moreListeners: readonly string[] = [],
+  nodeId = 1,
+): Settings {
+  const listeners = [`PLAINTEXT://${host}:${port}`, ...moreListeners].join(",")
   return {
-    "process.roles": "broker,controller",
-    "node.id": String(own.nodeId),
-    "controller.quorum.voters": voters.map((each) => `${each.nodeId}@${host}:${each.controllerPort}`).join(","),
-    listeners: `${listeners},CONTROLLER://${host}:${own.controllerPort}`,
+    ...kafkaRoles,
+    "node.id": String(nodeId),
+    "controller.quorum.voters": `${nodeId}@${host}:${controllerPort}`,
+    listeners: `${listeners},CONTROLLER://${host}:${controllerPort}`,
     "advertised.listeners": listeners,
-    "controller.listener.names": "CONTROLLER",
-    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL",
   }
 }
 

@@ -1,10 +1,9 @@
 /** Starts a cluster of two nodes with the probe, and reads their counts. */
-import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs"
+import { existsSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { BrokerProcess, type Settings } from "../../../verify/harness/broker-process.js"
-import { freePort } from "../../../verify/harness/free-port.js"
-import { voterSettings } from "../../../verify/harness/kafka-process.js"
-import { until } from "../../../verify/harness/until.js"
+import type { BrokerProcess, Settings } from "../../../verify/harness/broker-process.js"
+import { Cluster, type ClusterNode } from "../../../verify/harness/cluster.js"
+import { hangMs } from "../../../verify/harness/until.js"
 import type { Counts } from "./columns.js"
 
 export interface Run {
@@ -22,6 +21,7 @@ export interface ProbedNode {
 }
 
 export const [leaderId, followerId] = [1, 2]
+const countsFile = "counts.json"
 
 /** Heartbeats and fetches of metadata would be counted too, so they are rare. */
 const quiet: Settings = {
@@ -31,38 +31,36 @@ const quiet: Settings = {
   "replica.high.watermark.checkpoint.interval.ms": "60000",
 }
 
-async function startNode({ build, directory, counts }: Run, port: number, settings: Settings): Promise<ProbedNode> {
-  const folder = join(directory, `node-${settings["node.id"]}`)
-  mkdirSync(folder, { recursive: true })
-  const file = join(folder, "counts.json")
-  const probe = new URL(`./probe.js?${new URLSearchParams({ file, counts })}`, import.meta.url)
-  const broker = await BrokerProcess.start({
-    program: join(build, "dist", "ottla.js"),
-    port,
-    dataDirectory: join(folder, "data"),
-    settings,
-    // A compiler in another thread makes the optimized code depend on timing, and with it the allocated bytes.
-    nodeOptions: ["--no-concurrent-recompilation", "--import", probe.href],
-  })
-  const isWritten = (): boolean => {
-    broker.expectAlive()
-    return existsSync(file)
-  }
+function probed({ process: broker, folder }: ClusterNode): ProbedNode {
+  const file = join(folder, countsFile)
   const takeCounts = async (): Promise<Counts> => {
     rmSync(file, { force: true })
     broker.child.kill("SIGUSR2")
-    await until("the probe has written its counts", isWritten, { everyMs: 1 })
+    await broker.until("the probe has written its counts", () => existsSync(file), hangMs, 1)
     return JSON.parse(readFileSync(file, "utf8")) as Counts
   }
   return { broker, takeCounts }
 }
 
 /** The leader is also the only controller, so the background work of each node is the same in each run. */
-export async function startNodes(run: Run): Promise<readonly [leader: ProbedNode, follower: ProbedNode]> {
-  const voter = { nodeId: leaderId, port: await freePort(), controllerPort: await freePort() }
-  const settings = { ...voterSettings(voter, [voter]), ...quiet, "ottla.hot.cache.bytes": "65536" }
-  const port = await freePort()
-  const listeners = `PLAINTEXT://127.0.0.1:${port}`
-  const own = { "process.roles": "broker", "node.id": String(followerId), listeners, "advertised.listeners": listeners }
-  return Promise.all([startNode(run, voter.port, settings), startNode(run, port, { ...settings, ...own })])
+export async function startNodes({
+  build,
+  directory,
+  counts,
+}: Run): Promise<[leader: ProbedNode, follower: ProbedNode]> {
+  const cluster = await Cluster.create({
+    count: 2,
+    controllers: 1,
+    home: directory,
+    settings: { ...quiet, "ottla.hot.cache.bytes": "65536" },
+    optionsOf({ folder }) {
+      const parameters = new URLSearchParams({ file: join(folder, countsFile), counts })
+      const probe = new URL(`./probe.js?${parameters}`, import.meta.url)
+      // A compiler in another thread makes the optimized code depend on timing, and with it the allocated bytes.
+      const nodeOptions = ["--no-concurrent-recompilation", "--import", probe.href]
+      return { program: join(build, "dist", "ottla.js"), nodeOptions }
+    },
+  })
+  await cluster.start()
+  return [probed(cluster.node(leaderId)), probed(cluster.node(followerId))]
 }

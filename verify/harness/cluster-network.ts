@@ -1,4 +1,5 @@
 /** Defines the network between the nodes of a cluster, and its faults. A cut link is silent: no side gets an error. */
+import { freePort } from "./free-port.js"
 
 /** Number that stands for all programs that are not nodes. */
 export const clients = 0
@@ -27,4 +28,29 @@ export interface ClusterNetwork {
   delay(from: number, to: number, fromMs: number, toMs: number): Promise<void>
   heal(): Promise<void>
   close(): Promise<void>
+}
+
+/** Nodes on 127.0.0.1, without faults. `brokerPortOf` chooses the port for the clients of a node. */
+export async function plainNetwork(
+  count: number,
+  brokerPortOf: (node: number) => number | Promise<number> = freePort,
+): Promise<ClusterNetwork> {
+  const listenerAt = (port: number): Listener => {
+    const address = { host: "127.0.0.1", port }
+    return { bind: address, advertised: address }
+  }
+  const nodes: { readonly broker: Listener; readonly controller: Listener }[] = []
+  while (nodes.length < count)
+    nodes.push({ broker: listenerAt(await brokerPortOf(nodes.length + 1)), controller: listenerAt(await freePort()) })
+  const noFaults = (): Promise<never> => Promise.reject(new Error("this network has no faults"))
+  return {
+    kind: "plain processes",
+    brokerListener: (node) => nodes[node - 1]!.broker,
+    controllerListener: (node) => nodes[node - 1]!.controller,
+    commandPrefix: () => [],
+    cut: noFaults,
+    delay: noFaults,
+    heal: async () => {},
+    close: async () => {},
+  }
 }
