@@ -41,12 +41,13 @@ const shares: Readonly<Record<string, number>> = {
   waits: 1,
   jobs: 2,
   pages: 1,
+  readers: 3,
 }
 const failuresMaxDefault = 5
 const batchStackFrames = 3
 const jobsMax = 256
 
-const usage = `usage: npm run simulate -- [options]\n  --seed N          run one seed and print its options and trace hash\n  --seeds A-B       run all seeds from A to B\n  --seconds S       run seeds for S seconds of real time (default 10)\n  --from N          first seed of --seconds (default 1)\n  --cpu             measure --seconds in CPU time instead of real time\n  --double N        run N seeds twice and compare their traces\n  --workload NAME   one of: ${workloads.map(({ name }) => name).join(", ")} (default: all, in turn; with --seconds each for its share of the time)\n  --with WORDS      only seeds whose options contain the words, such as the name of a story\n  --mutants         check that each deliberate fault is found, by its named test or by a seed within --seconds (default 120); with --workload only its faults\n  --mutant WORDS    only mutants whose name contains the words\n  --failures N      stop after N failed seeds (default ${failuresMaxDefault})\n  --jobs N          number of seeds (or mutants) to run at the same time, each in its own process (default: number of cores)\n  --trace FILE      with --seed: write all events to a file\n`
+const usage = `usage: npm run simulate -- [options]\n  --seed N          run one seed and print its options and trace hash\n  --seeds A-B       run all seeds from A to B\n  --seconds S       run seeds for S seconds of real time (default 10)\n  --from N          first seed of --seconds (default 1)\n  --cpu             measure --seconds in CPU time instead of real time\n  --double N        run N seeds twice and compare their traces\n  --workload NAME   one of: ${workloads.map(({ name }) => name).join(", ")} (default: all, in turn; with --seconds each for its share of the time)\n  --with WORDS      only seeds whose options contain the words, such as the name of a story\n  --story TEXT      with --seed: play this story of the workload readers\n  --mutants         check that each deliberate fault is found, by its named test or by a seed within --seconds (default 120); with --workload only its faults\n  --mutant WORDS    only mutants whose name contains the words\n  --failures N      stop after N failed seeds (default ${failuresMaxDefault})\n  --jobs N          number of seeds (or mutants) to run at the same time, each in its own process (default: number of cores)\n  --trace FILE      with --seed: write all events to a file\n`
 
 interface Totals {
   seeds: number
@@ -151,6 +152,7 @@ async function main(): Promise<void> {
         double: { type: "string" },
         workload: { type: "string" },
         with: { type: "string" },
+        story: { type: "string" },
         trace: { type: "string" },
         failures: { type: "string" },
         jobs: { type: "string" },
@@ -213,8 +215,10 @@ async function main(): Promise<void> {
 
   if (isSingle) {
     const seed = integer(text("seed")!, "seed")
-    const wantsTrace = text("trace") !== undefined
-    const tasks: SeedTask[] = [{ workload: workloadOf(seed), seed, wantsTrace }]
+    const [wantsTrace, story] = [text("trace") !== undefined, text("story")]
+    const tasks: SeedTask[] = [
+      { workload: story === undefined ? workloadOf(seed) : "readers", seed, wantsTrace, story },
+    ]
     await runAll(
       () => tasks.shift(),
       jobs,

@@ -22,6 +22,7 @@ import { movesWorkload } from "../workloads/moves-workload.js"
 import type { Tools } from "../workloads/operations/stories.js"
 import { pagesWorkload } from "../workloads/pages-workload.js"
 import { queueWorkload } from "../workloads/queue-workload.js"
+import { readersWorkload, storyWorkload } from "../workloads/readers-workload.js"
 import { readingWorkload } from "../workloads/reading-workload.js"
 import { shareWorkload } from "../workloads/share-workload.js"
 import { streamsWorkload } from "../workloads/streams-workload.js"
@@ -79,6 +80,7 @@ export const workloads: readonly Workload[] = [
   batchesWorkload,
   healingWorkload(tools),
   copiesWorkload(tools),
+  readersWorkload,
 ]
 
 const logLinesShown = 40
@@ -89,6 +91,8 @@ export interface SeedTask {
   /** Runs the seed a second time to compare the traces. */
   readonly isDouble?: boolean
   readonly wantsTrace?: boolean
+  /** For the workload `readers`: this story in place of the one that the seed draws. */
+  readonly story?: string | undefined
   /** The fault to switch on, in a process with the switches of `mutants/mutated-code.ts`. */
   readonly mutant?: number
 }
@@ -126,17 +130,20 @@ export function seedWith(words: string, workload: string, from: number): number 
   throw new Error(`none of the ${passedOverMax} seeds of ${workload} from ${from} on has "${words}" in its options`)
 }
 
-export const replay = ({ workload, seed }: SeedTask): string =>
-  `npm run simulate -- --workload ${workload} --seed ${seed}`
+export const replay = ({ workload, seed, story }: SeedTask): string =>
+  `npm run simulate -- ${story === undefined ? `--workload ${workload}` : `--story "${story}"`} --seed ${seed}`
 
 let reportedCpuMs = 0
 
 export async function runTask(task: SeedTask): Promise<SeedReport> {
-  const workload = workloads.find(({ name }) => name === task.workload)
+  const workload =
+    task.story === undefined ? workloads.find(({ name }) => name === task.workload) : storyWorkload(task.story)
   if (workload === undefined) throw new Error(`there is no workload "${task.workload}"`)
   const startedMs = performance.now()
   const result = await runSeed(workload, String(task.seed), task.wantsTrace)
   const again = task.isDouble ? await runSeed(workload, String(task.seed)) : undefined
+  const explains = result.error !== undefined && task.mutant === undefined
+  const explanation = explains ? await workload.explain?.(String(task.seed)) : undefined
   const cpuBeforeMs = reportedCpuMs
   reportedCpuMs = cpuMs()
   return {
@@ -149,7 +156,7 @@ export async function runTask(task: SeedTask): Promise<SeedReport> {
     traceHash: result.traceHash,
     againHash: again?.traceHash,
     traceText: result.traceText,
-    failure: result.error === undefined ? undefined : describe(task, result),
+    failure: result.error === undefined ? undefined : describe(task, result, explanation),
     cpuMs: reportedCpuMs - cpuBeforeMs,
     wallMs: performance.now() - startedMs,
   }
@@ -157,7 +164,7 @@ export async function runTask(task: SeedTask): Promise<SeedReport> {
 
 const plain = (_name: string, value: unknown) => (value instanceof Error ? value.message : value)
 
-function describe(task: SeedTask, result: SeedResult): string {
+function describe(task: SeedTask, result: SeedResult, explanation: string | undefined): string {
   const { error } = result
   const at = `at ${result.virtualMs.toFixed(3)} ms, event ${result.eventCount}`
   return [
@@ -170,6 +177,7 @@ function describe(task: SeedTask, result: SeedResult): string {
         ({ timeMs, node, level, message, fields }) =>
           `  ${timeMs.toFixed(3)} ${node} ${level} ${message} ${fields === undefined ? "" : JSON.stringify(fields, plain)}`,
       ),
+    ...(explanation === undefined ? [] : [explanation]),
     `repeat it with: ${replay(task)}`,
   ].join("\n")
 }

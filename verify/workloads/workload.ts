@@ -4,6 +4,10 @@ import { type LogLine, World, type WorldOptions } from "../../src/core/sim/world
 
 export interface Workload {
   readonly name: string
+  /** Imports the code that its runs would load on demand. */
+  load?(): Promise<unknown>
+  /** Returns more about a seed that has failed. It may run further worlds. */
+  explain?(seed: string): Promise<string>
   /** Draws the options of a seed; `apply` sets them in the world. */
   prepare(seed: string): {
     readonly options: Readonly<Record<string, unknown>>
@@ -32,6 +36,7 @@ export interface SeedResult {
 export const eventsPerSeedMax = 3_000_000
 
 export async function runSeed(workload: Workload, seed: string, traceText = false): Promise<SeedResult> {
+  await workload.load?.()
   const { options, world: worldOptions, run } = workload.prepare(seed)
   const world = new World(seed, { buggifyArmChance: 0.5, ...worldOptions, traceText })
   let error: unknown

@@ -12,17 +12,13 @@ import { drainWorks } from "../../core/sim/drain.js"
 import type { SeededRandom } from "../../core/sim/random.js"
 import { StuckError } from "../../core/sim/scheduler.js"
 import { World } from "../../core/sim/world.js"
-import { defaultDiskOptions } from "../../core/sim/disk.js"
-import { Broker, healDisks } from "./broker.js"
-import { TestCluster, type WorldTime } from "./cluster.js"
+import type { Broker } from "./broker.js"
 import { type Duration, durationMs } from "../../client/options/duration.js"
-import { exemptFrom, faultGate } from "./fault-gate.js"
-import { Faults } from "./faults.js"
 import type { TopicSpec } from "./observer.js"
 import type { RealWorld } from "./real-world.js"
 import type { OpenRegistry } from "./registry.js"
 import { ignoredSettings, type TestSettings, textsOf } from "./settings.js"
-import type { TestStreams } from "./streams.js"
+import { brokerIn } from "./simulated-broker.js"
 import { type Misfortune, WorldFaults } from "./world-faults.js"
 import { worldGlobals } from "./world-globals.js"
 import type { Renewable } from "../../client/options/renewable.js"
@@ -163,42 +159,9 @@ async function runSeed(
   scenario: (world: SimulatedWorld) => Promise<void>,
 ): Promise<Outcome> {
   const world = new World(seed)
-  const time: WorldTime = {
-    envOf: (machine) => machine.env,
-    passUntil: (work) => work,
-    sleep: (ms) => world.sleep(ms),
-    advance: (ms) => world.sleep(ms),
-  }
-  const failures: string[] = []
-  const faults = new Faults(
-    (chance) => world.random.chance(chance),
-    () => healDisks(cluster, defaultDiskOptions),
-  )
-  const cluster: TestCluster = new TestCluster(world, time, {
-    count: options.brokers ?? 1,
-    settings: textsOf(options.settings),
-    ports: [],
-    files: undefined,
-    gate: faultGate(faults, time, () => exempt),
-    onFatal: (id, reason) => void failures.push(`broker ${id}: ${reason}`),
-  })
-  const exempt = exemptFrom(cluster)
-  const applications: TestStreams[] = []
+  const { broker, cluster, applications } = brokerIn(world, options, openRegistry)
+  const { failures } = broker
   const worldFaults = new WorldFaults(world, cluster, world.random.fork("faults"), applications)
-  const broker = new Broker({
-    world,
-    cluster,
-    time,
-    faults,
-    failures,
-    applications,
-    isInMemory: true,
-    registry: openRegistry?.(cluster),
-    fork: () => Promise.reject(new ConfigError("fork is not available in simulate; use snapshot and restore")),
-    onClosed: async () => {
-      for (const { id } of cluster.members) cluster.crash(id)
-    },
-  })
   const { clock, timers } = cluster.clients.env
   const aroundTurn = worldGlobals({ clock, timers, random: world.random.fork("chance") })
   const run = async () => {

@@ -41,7 +41,7 @@ const lookIntervalMs = 200
 export const consume = (io: Io, flags: ConsumeFlags, topic: string): Promise<number> =>
   runSession(io, flags, (session) => printTopic(io, session, flags, topic))
 
-async function printTopic(io: Io, session: Session, flags: ConsumeFlags, topic: string): Promise<number> {
+export async function printTopic(io: Io, session: Session, flags: ConsumeFlags, topic: string): Promise<number> {
   if (flags.output !== undefined && ![defaultFormat, flags.output].includes(flags.format))
     throw new UsageError("give either --output json or --format")
   const format = parseFormat(flags.output ?? flags.format, { key: flags.keySchema, value: flags.schema })
