@@ -12,7 +12,7 @@ import { fetch } from "../../src/core/protocol/messages/fetch.js"
 import { incrementalAlterConfigs } from "../../src/core/protocol/messages/incremental-alter-configs.js"
 import { produce } from "../../src/core/protocol/messages/produce.js"
 import { batchesIn, buildBatch, recordsOf } from "../../src/core/protocol/record-batch.js"
-import { until } from "../../verify/harness/until.js"
+import { hangMs, until } from "../../verify/harness/until.js"
 import type { Scenario, Session } from "./session.js"
 
 const creation = (name: string, configs: Readonly<Record<string, string>> = {}) => ({
@@ -25,7 +25,7 @@ const creation = (name: string, configs: Readonly<Record<string, string>> = {}) 
       configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
     },
   ],
-  timeoutMs: 10_000,
+  timeoutMs: hangMs,
 })
 
 /** Appends one batch, as soon as the new topic has a leader. */
@@ -38,7 +38,7 @@ async function append(session: Session, name: string, values: readonly (string |
   const records = buildBatch({ records: values.map(record) })
   await until(`a record is appended to ${name}`, async () => {
     const topicData = [{ name, topicId: zeroUuid, partitionData: [{ index: 0, records }] }]
-    const answer = await session.send(produce, 9, { transactionalId: null, acks: -1, timeoutMs: 10_000, topicData })
+    const answer = await session.send(produce, 9, { transactionalId: null, acks: -1, timeoutMs: hangMs, topicData })
     return answer?.responses[0]?.partitionResponses[0]?.errorCode === Errors.NONE
   })
 }
@@ -46,9 +46,9 @@ async function append(session: Session, name: string, values: readonly (string |
 const fetching = (
   name: string,
   fetchOffset: number,
-  { minBytes = 1, partitionMaxBytes = 1 << 20, sessionId = 0, sessionEpoch = -1 } = {},
+  { minBytes = 1, maxWaitMs = 3000, partitionMaxBytes = 1 << 20, sessionId = 0, sessionEpoch = -1 } = {},
 ) => ({
-  maxWaitMs: 3000,
+  maxWaitMs,
   minBytes,
   maxBytes: 50 << 20,
   sessionId,
@@ -64,16 +64,17 @@ async function minimumBytes(session: Session): Promise<void> {
   const name = "answers-minimum"
   await session.send(createTopics, 7, creation(name))
   for (let count = 0; count < 30; count++) await append(session, name, [Buffer.alloc(90_000, count)])
-  for (const [label, minBytes] of Object.entries({
-    "less than the log has": 1 << 20,
-    "more than the log has": 16 << 20,
-  })) {
+  // Neither broker may wait in the first case, so a wait is a hang. In the second case Kafka waits.
+  for (const [label, minBytes, maxWaitMs] of [
+    ["less than the log has", 1 << 20, 2 * hangMs],
+    ["more than the log has", 16 << 20, 3000],
+  ] as const) {
     const startMs = Date.now()
-    await session.ask(label, fetch, 12, fetching(name, 3, { minBytes }), {
+    await session.ask(label, fetch, 12, fetching(name, 3, { minBytes, maxWaitMs }), {
       select: ({ responses }) => ({
         // Kafka truncates the last batch at the byte limit, so only whole batches are counted.
         wholeBatches: [...batchesIn(responses[0]!.partitions[0]!.records as Buffer)].length,
-        hasWaited: Date.now() - startMs > 1500,
+        hasWaited: Date.now() - startMs > maxWaitMs / 2,
       }),
     })
   }
@@ -84,7 +85,7 @@ async function topicCreatedAgain(session: Session): Promise<void> {
   await session.send(createTopics, 7, creation(name))
   await append(session, name, ["old"])
   const first = await session.send(fetch, 12, fetching(name, 0, { sessionEpoch: 0 }))
-  await session.send(deleteTopics, 5, { topics: [], topicNames: [name], timeoutMs: 10_000 })
+  await session.send(deleteTopics, 5, { topics: [], topicNames: [name], timeoutMs: hangMs })
   await session.send(createTopics, 7, creation(name))
   await append(session, name, ["new"])
   await session.ask(
@@ -113,7 +114,7 @@ async function settings(session: Session): Promise<void> {
     await session.send(createTopics, 7, creation(name, { "cleanup.policy": policy }))
     await append(session, name, ["a"])
     const topics = [{ name, partitions: [{ partitionIndex: 0, offset: 0 }] }]
-    await session.ask(`with the policy "${policy}"`, deleteRecords, 2, { topics, timeoutMs: 10_000 })
+    await session.ask(`with the policy "${policy}"`, deleteRecords, 2, { topics, timeoutMs: hangMs })
   }
   const name = "answers-list"
   await session.send(createTopics, 7, creation(name))

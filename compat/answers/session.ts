@@ -5,6 +5,7 @@
  * Ids that the broker generates are replaced by names, and lists without a defined order are sorted.
  * Invariant: two brokers with the same behaviour give the same transcript.
  */
+import { hangMs } from "../../verify/harness/until.js"
 import type { Fields, InputOf, ValueOf } from "../../src/core/protocol/field.js"
 import { Errors } from "../../src/core/protocol/errors.js"
 import type { Api } from "../../src/core/protocol/message.js"
@@ -19,8 +20,6 @@ export interface Step {
 /** Generated ids: a UUID in Java's text form or in Kafka's. */
 const uuidInText = /[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/g
 const kafkaUuid = /^[A-Za-z0-9_-]{22}$/
-const answerMs = 20_000
-const settledMs = 15_000
 const betweenAttemptsMs = 50
 
 /** The only broker has not begun to load the state of the coordinator, or has not finished. */
@@ -67,11 +66,11 @@ export class Session {
     body: InputOf<Q>,
     connection = "",
   ): Promise<ValueOf<S> | undefined> {
-    const deadlineMs = Date.now() + settledMs
+    const deadlineMs = Date.now() + hangMs
     for (;;) {
       const client = await this.#connection(connection)
       try {
-        const answer = await client.request(api, version, body, answerMs)
+        const answer = await client.request(api, version, body)
         if (!isLoading(answer) || Date.now() > deadlineMs) return answer
       } catch (error) {
         if (error instanceof ConnectionLost) return undefined
@@ -106,7 +105,7 @@ export class Session {
     isWanted: (answer: ValueOf<S>) => boolean,
     connection = "",
   ): Promise<ValueOf<S> | undefined> {
-    const deadlineMs = Date.now() + settledMs
+    const deadlineMs = Date.now() + hangMs
     for (;;) {
       const answer = await this.send(api, version, body, connection)
       if (answer === undefined || isWanted(answer) || Date.now() > deadlineMs) {

@@ -3,6 +3,7 @@
  *
  * `topic-lists.ts` has the lists. A client must get a result for all that it has asked for.
  */
+import { hangMs } from "../../verify/harness/until.js"
 import { type Uuid, zeroUuid } from "../../src/core/base/ids.js"
 import { Errors } from "../../src/core/protocol/errors.js"
 import type { RequestInputOf, ResponseOf } from "../../src/core/protocol/message.js"
@@ -45,7 +46,7 @@ import type { Scenario, Session } from "./session.js"
 import { type Entry, listsOf, topicsOf } from "./topic-lists.js"
 import { settled } from "./transaction-scenarios.js"
 
-const timeoutMs = 10_000
+const timeoutMs = hangMs
 const noOperations = { includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false }
 const indexed = <T>({ partitions }: Entry, fields: T) =>
   partitions.map((partitionIndex) => ({ partitionIndex, ...fields }))

@@ -3,6 +3,7 @@
  *
  * Each entry has a name and an id, and an API takes the one that its version needs.
  */
+import { hangMs } from "../../verify/harness/until.js"
 import { type Uuid, zeroUuid } from "../../src/core/base/ids.js"
 import { Errors } from "../../src/core/protocol/errors.js"
 import { createTopics } from "../../src/core/protocol/messages/create-topics.js"
@@ -26,7 +27,7 @@ export async function topicsOf(session: Session, owner: string): Promise<Topics>
   const names = [`${owner}-a`, `${owner}-b`, `${owner}-c`, `${hiddenPrefix}${owner}-1`, `${hiddenPrefix}${owner}-2`]
   const answer = await session.send(createTopics, 7, {
     topics: names.map((name) => ({ name, numPartitions: 2, replicationFactor: 1, assignments: [], configs: [] })),
-    timeoutMs: 10_000,
+    timeoutMs: hangMs,
   })
   const [a, b, c, hidden, hidden2] = names.map((name) => ({
     name,

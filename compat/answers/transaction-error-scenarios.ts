@@ -3,6 +3,7 @@
  *
  * The ordinary course of transactions is in `transaction-scenarios.ts`.
  */
+import { hangMs } from "../../verify/harness/until.js"
 import { zeroUuid } from "../../src/core/base/ids.js"
 import { addOffsetsToTxn } from "../../src/core/protocol/messages/add-offsets-to-txn.js"
 import { addPartitionsToTxn } from "../../src/core/protocol/messages/add-partitions-to-txn.js"
@@ -50,7 +51,7 @@ async function append(
     {
       transactionalId,
       acks: -1,
-      timeoutMs: 10_000,
+      timeoutMs: hangMs,
       topicData: [
         {
           name: t.topic,
@@ -303,7 +304,8 @@ async function deletedOffsets(session: Session): Promise<void> {
 async function timeLimit(session: Session): Promise<void> {
   for (const version of [0, 2] as const) {
     const t = await begin(session, `error-time-limit-${version}`, version)
-    await t.init("with a short time limit", { timeoutMs: 500 })
+    // The first record must arrive within the limit, and the scenario then waits for its end.
+    await t.init("with a short time limit", { timeoutMs: 3000 })
     if (version === 0) await t.add("partition", [0])
     await t.produce("one", 0)
     await t.read("aborted")

@@ -4,6 +4,7 @@
  * Each scenario runs with the requests of clients with transaction version 0, which add partitions by themselves, and
  * of clients with version 2 (KIP-890).
  */
+import { hangMs } from "../../verify/harness/until.js"
 import { zeroUuid } from "../../src/core/base/ids.js"
 import { Errors } from "../../src/core/protocol/errors.js"
 import { addOffsetsToTxn } from "../../src/core/protocol/messages/add-offsets-to-txn.js"
@@ -29,12 +30,11 @@ interface Producer {
   readonly producerEpoch: number
 }
 
-const settledMs = 10_000
 const betweenAttemptsMs = 20
 
 /** Repeats a request whose result depends on the time that a transaction needs to end. Returns the last response. */
 export async function settled<T>(send: () => Promise<T>, isSettled: (answer: T) => boolean): Promise<T> {
-  const deadlineMs = Date.now() + settledMs
+  const deadlineMs = Date.now() + hangMs
   for (;;) {
     const answer = await send()
     if (isSettled(answer) || Date.now() > deadlineMs) return answer
@@ -111,7 +111,7 @@ export class Requests {
       {
         transactionalId,
         acks: -1,
-        timeoutMs: 10_000,
+        timeoutMs: hangMs,
         topicData: [{ name: this.topic, topicId: zeroUuid, partitionData: [{ index: partition, records }] }],
       },
       { select: ({ responses }) => responses[0]?.partitionResponses[0]?.errorCode },
@@ -261,7 +261,7 @@ export async function begin(session: Session, name: string, version: 0 | 2): Pro
   )
   await session.send(createTopics, 7, {
     topics: [{ name: topic, numPartitions: 2, replicationFactor: 1, assignments: [], configs: [] }],
-    timeoutMs: 10_000,
+    timeoutMs: hangMs,
   })
   // A new topic and each partition of a coordinator need some time.
   for (let id = 0; id < coordinatorsMax; id++)
@@ -373,7 +373,7 @@ async function shortened(session: Session, version: 0 | 2): Promise<void> {
   if (version === 0) await t.add("partition 0", [0])
   for (const sequence of [0, 1, 2]) await t.produce(`record ${sequence}`, sequence)
   const topics = [{ name: topic, partitions: [{ partitionIndex: 0, offset: 2 }] }]
-  await session.ask("two records of an open transaction", deleteRecords, 2, { topics, timeoutMs: 10_000 })
+  await session.ask("two records of an open transaction", deleteRecords, 2, { topics, timeoutMs: hangMs })
   for (const isolationLevel of [0, 1])
     await session.ask(`end, isolation level ${isolationLevel}`, listOffsets, 6, endOf(topic, 0, isolationLevel))
   await t.describe("open")

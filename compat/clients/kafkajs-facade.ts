@@ -140,7 +140,7 @@ export const kafkajsFacade: Check = {
         writeFileSync(program, text.replace('from "kafkajs"', `from ${JSON.stringify(modules[kind])}`))
         const env = { KAFKAJS_NO_PARTITIONER_WARNING: "1" }
         const args = [program, bootstrap, topic(`facade-${name}-${kind}`)]
-        return (await runOk(process.execPath, args, { timeoutMs: 60_000, env })).split("\n")
+        return (await runOk(process.execPath, args, { env })).split("\n")
       }
       const [theirs, ours] = (await Promise.all([printed("kafkajs"), printed("ottla")])) as [string[], string[]]
       for (const [line, text] of theirs.entries()) expectEqual(ours[line], text, `${name}, line ${line + 1}`)

@@ -4,7 +4,7 @@
  * Each library is the leader once: in a rolling deployment, and with different subscriptions.
  */
 import type * as Library from "../../src/client/kafkajs/index.js"
-import { until } from "../../verify/harness/until.js"
+import { hangMs, until } from "../../verify/harness/until.js"
 import type { CheckContext } from "../check.js"
 import { expectEqual } from "../work.js"
 
@@ -20,8 +20,8 @@ interface Member {
 
 const partitions = [0, 1, 2, 3]
 
-/** A rebalance must not need the session timeout of kafkajs, which is 30 s. */
-const beforeSessionEnds = { withinMs: 25_000 }
+/** A rebalance must not need the end of a session or of another time limit. If it does, it hangs. */
+const beyondHangMs = 2 * hangMs
 
 const countOf = ({ joined }: Member, topic: string): number => joined?.memberAssignment[topic]?.length ?? 0
 
@@ -38,6 +38,8 @@ class Group {
       groupId: this.groupId,
       heartbeatInterval: 200,
       maxWaitTimeInMs: 100,
+      sessionTimeout: beyondHangMs,
+      rebalanceTimeout: beyondHangMs,
     })
     const member: Member = { consumer, values: [], problems: [] }
     this.members.push(member)
@@ -68,19 +70,15 @@ async function rollingDeployment({ group, first, second, topics: [topic], send }
   const what = `from ${first} to ${second}`
   const old = await group.join(first, [topic])
   await send(topic, "before")
-  await until(`${what}: the old member reads`, () => old.values.length >= 4, beforeSessionEnds)
+  await until(`${what}: the old member reads`, () => old.values.length >= 4)
   const next = await group.join(second, [topic])
-  await until(
-    `${what}: both have partitions`,
-    () => countOf(old, topic) === 2 && countOf(next, topic) === 2,
-    beforeSessionEnds,
-  )
+  await until(`${what}: both have partitions`, () => countOf(old, topic) === 2 && countOf(next, topic) === 2)
   expectEqual([old.joined?.isLeader, next.joined?.groupProtocol], [true, "RoundRobinAssigner"], what)
   await send(topic, "during")
-  await until(`${what}: both read`, () => old.values.length >= 6 && next.values.length >= 2, beforeSessionEnds)
+  await until(`${what}: both read`, () => old.values.length >= 6 && next.values.length >= 2)
   await old.consumer.disconnect()
   await send(topic, "after")
-  await until(`${what}: the new member reads all partitions`, () => next.values.length >= 6, beforeSessionEnds)
+  await until(`${what}: the new member reads all partitions`, () => next.values.length >= 6)
   const all = [...old.values, ...next.values]
   expectEqual([all.length, new Set(all).size, old.problems, next.problems], [12, 12, [], []], `${what}: messages`)
 }
@@ -92,10 +90,10 @@ async function differentSubscriptions({ group, first, second, topics: [one, two]
   await send(two, "two")
   // kafkajs assigns the leader's topics to all members, and no other topics.
   const expected = first === "kafkajs" ? [2, 0, 0, ["unsubscribed topics"]] : [4, 0, 4, []]
-  await until(`${what}: the leader has joined again`, () => countOf(leader, one) === expected[0], beforeSessionEnds)
+  await until(`${what}: the leader has joined again`, () => countOf(leader, one) === expected[0])
   expectEqual([countOf(leader, one), countOf(other, one), countOf(other, two), other.problems], expected, what)
   await leader.consumer.disconnect()
-  await until(`${what}: the other member reads its topic`, () => other.values.length >= 4, beforeSessionEnds)
+  await until(`${what}: the other member reads its topic`, () => other.values.length >= 4)
 }
 
 /** `modules`: the URL of each library. Returns the number of groups. */
@@ -105,7 +103,8 @@ export async function checkMixedGroups(
 ): Promise<number> {
   const load = async (kind: Kind): Promise<Library.Kafka> => {
     const { Kafka, logLevel } = ((await import(modules[kind])) as { default: typeof Library }).default
-    return new Kafka({ clientId: kind, brokers: [context.bootstrap], logLevel: logLevel.NOTHING })
+    const limits = { connectionTimeout: hangMs, requestTimeout: beyondHangMs }
+    return new Kafka({ clientId: kind, brokers: [context.bootstrap], logLevel: logLevel.NOTHING, ...limits })
   }
   const clients: Clients = { kafkajs: await load("kafkajs"), ottla: await load("ottla") }
   const [admin, producer] = [clients.ottla.admin(), clients.ottla.producer()]

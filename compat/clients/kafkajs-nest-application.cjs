@@ -1,6 +1,6 @@
-// A NestJS microservice and its clients, which print one line for each step: `node FILE BOOTSTRAP PREFIX LIBRARY`.
-// NestJS gets LIBRARY when it requires kafkajs.
-const [bootstrap, prefix, library] = process.argv.slice(2)
+// A NestJS microservice and its clients, which print one line for each step.
+// `node FILE BOOTSTRAP PREFIX LIBRARY HANG_MS`: NestJS gets LIBRARY when it requires kafkajs.
+const [bootstrap, prefix, library, hangMs] = process.argv.slice(2)
 const kafkajs = require(library)
 require.cache[require.resolve("kafkajs")] = { loaded: true, exports: kafkajs }
 
@@ -11,13 +11,21 @@ const { NestFactory } = require("@nestjs/core")
 const nest = require("@nestjs/microservices")
 const { firstValueFrom, from, lastValueFrom, throwError, timeout, toArray } = require("rxjs")
 
-const waitMsMax = 20_000
+const waitMsMax = Number(hangMs)
+// No step may need the end of a session, of a rebalance or of a request.
+const beyondHangMs = 2 * waitMsMax
 const name = (pattern) => `${prefix}.${pattern}`
 const print = (...values) => console.log(JSON.stringify(values))
 const logged = []
 const logCreator = () => (entry) => logged.push(entry.log)
-const client = { brokers: [bootstrap], logCreator }
-const consumer = (groupId) => ({ groupId: name(groupId), heartbeatInterval: 200, maxWaitTimeInMs: 100 })
+const client = { brokers: [bootstrap], logCreator, connectionTimeout: waitMsMax, requestTimeout: beyondHangMs }
+const consumer = (groupId) => ({
+  groupId: name(groupId),
+  heartbeatInterval: 200,
+  maxWaitTimeInMs: 100,
+  sessionTimeout: beyondHangMs,
+  rebalanceTimeout: beyondHangMs,
+})
 
 async function until(what, holds) {
   for (const endMs = Date.now() + waitMsMax; !(await holds()); await delay(20))

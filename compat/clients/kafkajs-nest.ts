@@ -5,6 +5,7 @@
  */
 import { copyFileSync } from "node:fs"
 import { join } from "node:path"
+import { hangMs } from "../../verify/harness/until.js"
 import type { CheckContext } from "../check.js"
 import { expectEqual, npmPackages, repository, runOk } from "../work.js"
 
@@ -23,9 +24,10 @@ export async function compareNest({ bootstrap, topic }: CheckContext): Promise<n
   const program = join(directory, "application.cjs")
   copyFileSync(join(repository, "compat/clients/kafkajs-nest-application.cjs"), program)
   const printed = async (kind: string, library: string): Promise<string[]> => {
-    const args = [program, bootstrap, topic(`nest-${kind}`), library]
+    const args = [program, bootstrap, topic(`nest-${kind}`), library, String(hangMs)]
     const env = { KAFKAJS_NO_PARTITIONER_WARNING: "1" }
-    return (await runOk(process.execPath, args, { timeoutMs: 60_000, env })).trim().split("\n")
+    // The limit of the application ends first, because its error names the step.
+    return (await runOk(process.execPath, args, { timeoutMs: 2 * hangMs, env })).trim().split("\n")
   }
   const [theirs, ours] = await Promise.all([
     printed("kafkajs", "kafkajs"),

@@ -4,7 +4,7 @@
  */
 import { createRequire } from "node:module"
 import { join } from "node:path"
-import { eventually } from "../../verify/harness/until.js"
+import { eventually, hangMs } from "../../verify/harness/until.js"
 import { exactPromises, type Check } from "../check.js"
 import { expect, expectEqual, npmPackages } from "../work.js"
 
@@ -91,7 +91,8 @@ export const kafkajs: Check = {
     const directory = await npmPackages("npm", ["kafkajs@2.2.4", "@platformatic/kafka@2.20.0"])
     process.env.KAFKAJS_NO_PARTITIONER_WARNING = "1"
     const { Kafka, CompressionTypes, logLevel } = createRequire(join(directory, "package.json"))("kafkajs") as Kafkajs
-    const kafka = new Kafka({ clientId: "compat", brokers: [bootstrap], logLevel: logLevel.NOTHING })
+    const limits = { connectionTimeout: hangMs, requestTimeout: hangMs }
+    const kafka = new Kafka({ clientId: "compat", brokers: [bootstrap], logLevel: logLevel.NOTHING, ...limits })
     const createCluster = Object.getOwnPropertySymbols(kafka).find(({ description }) =>
       description?.includes("createCluster"),
     )

@@ -1,4 +1,5 @@
 /** Tests kcat, librdkafka's command-line tool, in the version that the Linux distribution provides. */
+import { hangMs } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
 import { expect, expectEqual, onPath, run, runOk, Skip } from "../work.js"
 
@@ -24,7 +25,9 @@ export const kcat: Check = {
   about: "kcat on PATH",
   async run({ bootstrap, topic, leadersMove }) {
     if (!onPath("kcat")) throw new Skip("kcat is not on PATH")
-    const kcat = (args: readonly string[], input = "") => runOk("kcat", ["-b", bootstrap, ...args], { input })
+    // Without -m, kcat waits only 5 s for metadata.
+    const common = ["-b", bootstrap, "-m", String(hangMs / 1000)]
+    const kcat = (args: readonly string[], input = "") => runOk("kcat", [...common, ...args], { input })
     const version = /librdkafka ([0-9.]+)/.exec((await run("kcat", ["-V"])).stdout)?.[1]
 
     const created = topic("kcat")

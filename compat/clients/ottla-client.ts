@@ -4,6 +4,7 @@
  * Covers every codec, keys, headers, timestamps, null values and several partitions. Groups are tested in `../groups`,
  * killed brokers in `../cluster`.
  */
+import { hangMs } from "../../verify/harness/until.js"
 import { Client } from "../../src/client/index.js"
 import type { Check } from "../check.js"
 import { expect, expectEqual } from "../work.js"
@@ -79,7 +80,7 @@ export const ottlaClient: Check = {
       if (--left === 0) break
     }
     await using later = client.consumer({ topics: [topic], from: { timestamp: began + perCodec - 1 } })
-    const last = (await later.poll({ timeout: 10_000 }))[0]
+    const last = (await later.poll({ timeout: hangMs }))[0]
     expect(
       last !== undefined && last.timestamp >= began + perCodec - 1,
       `the first record from a timestamp on: expected ${began + perCodec - 1} or later, got ${last?.timestamp}`,

@@ -10,8 +10,8 @@ const kafka = new Kafka({
     asked++
     return [bootstrap]
   },
-  connectionTimeout: 3_000,
-  requestTimeout: 25_000,
+  connectionTimeout: 180_000,
+  requestTimeout: 180_000,
   enforceRequestTimeout: false,
   retry: { initialRetryTime: 100, retries: 8 },
   logLevel: logLevel.ERROR,

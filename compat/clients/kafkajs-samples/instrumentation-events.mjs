@@ -42,8 +42,11 @@ const heard = new Promise((resolve) => {
     resolve()
   })
 })
+const processed = new Promise((resolve) => consumer.on(consumer.events.END_BATCH_PROCESS, resolve))
+const committed = new Promise((resolve) => consumer.on(consumer.events.COMMIT_OFFSETS, resolve))
 await consumer.run({ eachMessage: async () => {} })
-await heard
+await Promise.all([heard, processed, committed])
+// The removed listener must not count the heartbeats of this time.
 await new Promise((resolve) => setTimeout(resolve, 500))
 await consumer.disconnect()
 console.log(beats)
