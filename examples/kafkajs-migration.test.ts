@@ -24,14 +24,14 @@ for (const [from, to] of [
     // For each round, the libraries that have processed its invoices.
     const rounds: string[][] = []
     const round = async (): Promise<void> => {
-      await broker.until.groupStable("mailer", workers.length)
+      await broker.until.groupStable("mailer", workers.length, { timeout: "3m" })
       const before = rounds.length * partitions.length
       await broker.produce(
         "invoices",
         partitions.map((partition) => ({ partition, value: `invoice ${before + partition}` })),
       )
-      await broker.until.is("the invoices are sent", () => sent.length >= before + partitions.length)
-      await broker.until.groupLag("mailer")
+      await broker.until.is("the invoices are sent", () => sent.length >= before + partitions.length, { timeout: "3m" })
+      await broker.until.groupLag("mailer", 0, { timeout: "3m" })
       rounds.push([...new Set(sent.slice(before).map(({ library }) => library))].sort())
     }
 

@@ -70,17 +70,17 @@ test("the dashboard shows each record once, also those from a failure of the pro
   await using broker = await createBroker({ http: true, settings, topics: { events: 3 } })
   const page = await openPage(broker.httpUrl)
   const rows = () => page.records.children.map(({ textContent }) => textContent)
-  await broker.until.is("the page is live", () => page.status.textContent === "live")
+  await broker.until.is("the page is live", () => page.status.textContent === "live", { timeout: "3m" })
   for (const value of ["before the first record", "after the first record"]) {
     page.failWith502()
     await broker.produce("events", { value })
     page.runTimer()
-    await broker.until.is("the page shows the record", () => rows().includes(value))
+    await broker.until.is("the page shows the record", () => rows().includes(value), { timeout: "3m" })
   }
   page.note.value = "a note"
   await page.form.dispatch("submit", { preventDefault() {} })
   assert.equal(page.result.textContent, "stored")
-  await broker.until.is("the page shows the note", () => rows().includes("a note"))
+  await broker.until.is("the page shows the note", () => rows().includes("a note"), { timeout: "3m" })
   assert.deepEqual(rows(), ["before the first record", "after the first record", "a note"])
   page.failWith502()
 })

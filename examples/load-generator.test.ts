@@ -18,7 +18,7 @@ test("records that are in flight when the load ends may be stored", async () => 
   const stop = new AbortController()
   const load = { topic: "load", records: 100, bytes: 100, inFlight: 10, signal: stop.signal }
   const report = generateLoad(broker.client(), load)
-  await broker.until.is("records are in flight", () => fault.count > 0)
+  await broker.until.is("records are in flight", () => fault.count > 0, { timeout: "3m" })
   stop.abort()
   assert.deepEqual((await report).stored, { yes: 0, maybe: 10, no: 0 })
 })

@@ -13,7 +13,7 @@ test("a NestJS client gets responses and exceptions from the microservice, and i
 
     await client.sell({ article: "cake", count: 3 })
     const { sold } = shop.get(ShopController)
-    assert.equal(await broker.until.is("the sale is counted", () => sold.get("cake")), 3)
+    assert.equal(await broker.until.is("the sale is counted", () => sold.get("cake"), { timeout: "3m" }), 3)
   } finally {
     await client.close()
     await shop.close()

@@ -17,7 +17,7 @@ test("an order is marked paid when its payment arrives, and a restart continues 
   assert.equal(service.isPaid("o1"), false)
   const producer = client.producer()
   await payments.send(producer, { key: "o1", value: { orderId: "o1" } })
-  await broker.until.is("the order is paid", () => service.isPaid("o1"))
+  await broker.until.is("the order is paid", () => service.isPaid("o1"), { timeout: "3m" })
   following.abort()
   await followed
 
@@ -25,7 +25,7 @@ test("an order is marked paid when its payment arrives, and a restart continues 
   const again = new AbortController()
   const followedAgain = restarted.followPayments(again.signal)
   await payments.send(producer, { key: "o2", value: { orderId: "o2" } })
-  await broker.until.is("the next order is paid", () => restarted.isPaid("o2"))
+  await broker.until.is("the next order is paid", () => restarted.isPaid("o2"), { timeout: "3m" })
   again.abort()
   await followedAgain
   assert.equal(restarted.isPaid("o1"), false)

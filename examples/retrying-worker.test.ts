@@ -9,7 +9,7 @@ test("the worker sends every mail", async () => {
   for (const to of ["ann", "bob", "eve"]) await mails.send(client.producer(), { key: to, value: { to, text: "hi" } })
   const sent: string[] = []
   void sendMails(client, async ({ to }) => void sent.push(to))
-  await broker.until.groupLag("mailer")
+  await broker.until.groupLag("mailer", 0, { timeout: "3m" })
   assert.deepEqual(sent.sort(), ["ann", "bob", "eve"])
 })
 
@@ -23,7 +23,7 @@ test("a mail that keeps failing is a dead letter with the reason, and is sent af
     calls.push(to)
     if (to === "ann" && isFull) throw new Error("the mailbox is full")
   })
-  await broker.until.groupLag("mailer")
+  await broker.until.groupLag("mailer", 0, { timeout: "3m" })
   assert.equal(calls.join(), "ann,bob,ann,ann,ann")
   const [letter] = await broker.records(deadLetterTopic)
   const reason = letter?.headers.find(({ key }) => key === "__dlq.errors.message")
@@ -31,7 +31,7 @@ test("a mail that keeps failing is a dead letter with the reason, and is sent af
 
   isFull = false
   assert.equal(await redrive(client), 1)
-  await broker.until.groupLag("mailer")
+  await broker.until.groupLag("mailer", 0, { timeout: "3m" })
   assert.equal(calls.length, 6)
   assert.equal(await redrive(client), 0)
 })

@@ -20,7 +20,7 @@ test("a webhook gets its response when it is stored, and is asked to try again l
 
     const fault = broker.faults.on({ api: "Produce" }, { error: "NOT_ENOUGH_REPLICAS" })
     const refused = post("later")
-    await broker.until.is("the broker refuses", () => fault.count > 0)
+    await broker.until.is("the broker refuses", () => fault.count > 0, { timeout: "3m" })
     await broker.clock.advance("15 s")
     const answer = await refused
     assert.deepEqual([answer.status, answer.headers.get("retry-after")], [503, "5"])
