@@ -13,7 +13,9 @@ import { createNodeEnv } from "../../core/env/node/index.js"
 import { deferred } from "../../core/env/waiting.js"
 import { WireClient } from "../../core/net/wire-client.js"
 import { apiVersions } from "../../core/protocol/messages/api-versions.js"
+import { createBroker as createBrokerIn } from "./create-broker.js"
 import { createBroker } from "./index.js"
+import { createRealWorld, type RealWorld } from "./real-world.js"
 
 const values = (records: readonly { readonly value: Buffer | null }[]): string[] =>
   records.map(({ value }) => String(value))
@@ -48,7 +50,7 @@ test("a test reads committed records by default, and the ends of transactions ar
     }),
   )
   const all = { isolationLevel: "read_uncommitted" } as const
-  await broker.until.records("t", 1)
+  await broker.until.records("t", 1, { timeout: hangMs })
   assert.deepEqual(values(await broker.records("t")), ["a"])
   assert.deepEqual(values(await broker.records("t", all)), ["a", "aborted"])
   await assert.rejects(broker.until.records("t", 3, { ...all, timeout: 50 }), /Topic t holds 2 records/)
@@ -75,8 +77,10 @@ test("a broker with a port serves TCP clients, and clients in memory see the sam
 })
 
 test("three brokers with ports connect to each other there, and store a record immediately", async () => {
-  await using broker = await createBroker({ brokers: 3, port: 0, topics: { t: 1 } })
-  const producer = broker.client().producer({ deliveryTimeout: 5_000 })
+  // The leader must not give up a follower that cannot connect.
+  const settings = { "replica.lag.time.max.ms": 2 * hangMs, "min.insync.replicas": 3 }
+  await using broker = await createBroker({ brokers: 3, port: 0, settings, topics: { t: 1 } })
+  const producer = broker.client().producer({ deliveryTimeout: hangMs })
   assert.equal((await producer.send({ topic: "t", value: "v" })).offset, 0n)
 })
 
@@ -95,16 +99,19 @@ test("close frees the port", async () => {
 })
 
 test("the start of a broker does not wait for a timer", async () => {
-  const tookMs: number[] = []
-  for (let round = 0; round < 21; round++) {
-    const before = performance.eventLoopUtilization()
-    const broker = await createBroker()
-    tookMs.push(performance.eventLoopUtilization(before).idle)
-    await broker.close()
-  }
-  // Only idle time counts, because a busy machine makes the work itself slow.
-  const fastestMs = Math.min(...tookMs)
-  assert.ok(fastestMs < 40, `${fastestMs} ms`)
+  const real = createRealWorld()
+  let hasWaited = false
+  const after: RealWorld["after"] = (_, run) =>
+    real.after(
+      hangMs,
+      () => {
+        hasWaited = true
+        run()
+      },
+      true,
+    )
+  await using _ = await createBrokerIn({}, { ...real, after })
+  assert.equal(hasWaited, false)
 })
 
 if (isLong)

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { hangMs } from "../../../verify/harness/until.js"
 import { ClientError } from "../../client/errors.js"
 import { createBroker } from "./index.js"
 import { TimerQueue } from "./timer-queue.js"
@@ -222,7 +223,7 @@ test("a broker whose only disk fails stops with a reason, and restarts when the 
     .producer({ linger: 0 })
     .send({ topic: "t", value: "lost" })
     .catch(() => {})
-  await broker.until.is("the broker has stopped", () => broker.failures.length > 0)
+  await broker.until.is("the broker has stopped", () => broker.failures.length > 0, { timeout: hangMs })
   assert.match(broker.failures[0]!, /^broker 1: .*EIO/)
   assert.deepEqual(broker.running, [])
   broker.faults.clear()

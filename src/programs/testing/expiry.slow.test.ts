@@ -1,10 +1,11 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { hangMs } from "../../../verify/harness/until.js"
 import { type Broker, createBroker } from "./index.js"
 
 const kept = { partitions: 1, configs: { "retention.ms": "-1" } }
 const topics = { orders: kept, paid: kept, jobs: 1 }
-const patient = { timeout: "60s" } as const
+const patient = { timeout: hangMs }
 
 /** Starts a producer, a consumer, `process` and a worker, which note what they get. */
 function start(broker: Broker, seen: { consumer: string[]; worker: string[] }) {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { hangMs, until } from "../../../verify/harness/until.js"
 import { Writer } from "../../core/base/writer.js"
 import { join, topologyOf } from "../../broker/coordinator/group/streams/fixtures/requests.js"
 import { GroupMember } from "../node/fixtures/group-member.js"
@@ -21,8 +22,8 @@ async function overTcp(broker: Broker): Promise<WireClient> {
 }
 
 /** Resolves when the group has a coordinator. The first request creates the topic __consumer_offsets. */
-const coordinated = (broker: Broker, wire: WireClient): Promise<unknown> =>
-  broker.until.is("the group has a coordinator", async () => {
+const coordinated = (wire: WireClient): Promise<unknown> =>
+  until("the group has a coordinator", async () => {
     const answer = await wire.send(findCoordinator, 6, { key: "", keyType: 0, coordinatorKeys: ["g"] })
     return answer.coordinators[0]!.errorCode === Errors.NONE
   })
@@ -37,11 +38,11 @@ const assignment = (partitions: readonly number[]): string => {
 test("the error of until.groupLag contains the lag, the assignments and the end offsets", async () => {
   await using broker = await createBroker({ port: 0, topics: { t: 2 } })
   const wire = await overTcp(broker)
-  await coordinated(broker, wire)
+  await coordinated(wire)
   const member = new GroupMember(wire, "g")
   await member.join()
   await member.sync({ [member.memberId]: assignment([0, 1]) })
-  const group = await broker.until.groupStable("g", 1)
+  const group = await broker.until.groupStable("g", 1, { timeout: hangMs })
   assert.deepEqual(group.members[0]!.assignment, [{ topic: "t", partitions: [0, 1] }])
   await broker.produce("t", { partition: 0, value: "a" }, { partition: 0, value: "b" }, { partition: 1, value: "c" })
   assert.equal(await member.commit(1, { partition: 0 }), Errors.NONE)
@@ -55,7 +56,7 @@ test("the error of until.groupLag contains the lag, the assignments and the end 
     assert.match(error.message, /\n {2}t-0: committed 1, end 2, lag 1\n {2}t-1: committed 1, end 1, lag 0$/)
     return true
   })
-  const waiting = broker.until.groupLag("g", 0)
+  const waiting = broker.until.groupLag("g", 0, { timeout: hangMs })
   await member.commit(2, { partition: 0 })
   assert.deepEqual(
     (await waiting).offsets.map(({ lag }) => lag),
@@ -74,13 +75,13 @@ test("until.groupLag waits while a partition has no running leader, because its 
   await broker.crash({ broker: leader })
   await assert.rejects(broker.until.groupLag("g", 0, { timeout: 1000 }), /t-0: committed 1, end -1, lag Infinity/)
   await broker.restart()
-  assert.equal((await broker.until.groupLag("g", 1)).offsets[0]!.lag, 1)
+  assert.equal((await broker.until.groupLag("g", 1, { timeout: hangMs })).offsets[0]!.lag, 1)
 })
 
 test("a member that sends no heartbeats while time passes is removed from its group", async () => {
   await using broker = await createBroker({ port: 0, topics: { t: 1 } })
   const wire = await overTcp(broker)
-  await coordinated(broker, wire)
+  await coordinated(wire)
   const member = new GroupMember(wire, "g", { sessionTimeoutMs: 45_000 })
   await member.join()
   await member.sync({ [member.memberId]: assignment([0]) })
@@ -181,9 +182,9 @@ test("if records are acknowledged before they are on disk, a simulation finds th
 test("a streams group gets its tasks without a delay, and is described with their partitions", async () => {
   await using broker = await createBroker({ port: 0, topics: { t: 2 } })
   const wire = await overTcp(broker)
-  await coordinated(broker, wire)
+  await coordinated(wire)
   await wire.send(streamsGroupHeartbeat, 0, join("g", "m", topologyOf({ sourceTopics: ["t"] })))
-  const { state, members } = await broker.until.groupStable("g")
+  const { state, members } = await broker.until.groupStable("g", 1, { timeout: hangMs })
   assert.deepEqual([state, members[0]!.assignment], ["Stable", [{ topic: "t", partitions: [0, 1] }]])
   wire.close()
 })

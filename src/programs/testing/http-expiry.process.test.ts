@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { until } from "../../../verify/harness/until.js"
 import { type Broker, createBroker } from "./index.js"
 
 interface Answer {
@@ -22,7 +23,10 @@ async function store(broker: Broker, valueText: string): Promise<void> {
 
 async function consume(broker: Broker): Promise<string> {
   await call(broker, "/consumers/g/subscribe", { topics: ["t"], hold: false })
-  const { messages } = await call(broker, "/consumers/g/poll?value=text&timeout_ms=30000")
+  const messages = await until("a poll returns records", async () => {
+    const polled = await call(broker, "/consumers/g/poll?value=text&timeout_ms=30000")
+    return polled.messages.length > 0 && polled.messages
+  })
   assert.equal((await call(broker, "/consumers/g/offsets", {})).status, 200)
   return messages.map(({ valueText }) => valueText).join()
 }

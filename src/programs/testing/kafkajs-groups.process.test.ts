@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { Kafka as OriginalKafka } from "original-kafkajs"
-import { until } from "../../../verify/harness/until.js"
+import { hangMs, until } from "../../../verify/harness/until.js"
 import { Client } from "../../client/index.js"
 import { Kafka } from "../../client/kafkajs/index.js"
 import { createBroker } from "./index.js"
@@ -32,7 +32,7 @@ async function join(library: Library, bootstrap: string, failures: unknown[]): P
     }
   }
   const Class = library === "kafkajs" ? (OriginalKafka as unknown as typeof Kafka) : Kafka
-  const kafka = new Class({ brokers: [bootstrap], logLevel: 0, connectionTimeout: 20_000 })
+  const kafka = new Class({ brokers: [bootstrap], logLevel: 0, connectionTimeout: hangMs })
   const consumer = kafka.consumer({ groupId: "g", heartbeatInterval: 200, maxWaitTimeInMs: 100 })
   let [count, isLeader] = [0, false]
   consumer.on("consumer.group_join", ({ payload }) => {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { hangMs } from "../../../verify/harness/until.js"
 import { type Broker, createBroker } from "./index.js"
 
 const topic = "mail.dead-letters"
@@ -13,7 +14,7 @@ async function withLetter(broker: Broker) {
   await broker.produce("jobs", "invoice")
   const queue = client.queue({ group: "mail", topics: ["jobs"], from: "earliest" })
   void queue.run(() => Promise.reject(new Error("no")), { retry: { attempts: 1 } })
-  await broker.until.groupLag("mail", 0, { timeout: "60s" })
+  await broker.until.groupLag("mail", 0, { timeout: hangMs })
   return { queue, admin: client.admin(), letters: client.deadLetters({ group: "mail" }) }
 }
 
@@ -47,7 +48,7 @@ test("a retention from the topic of the jobs waits too, and a dropped letter sta
   await broker.clock.advance("21 days")
   assert.equal(await stored(broker), 0)
   await broker.produce("jobs", "reminder")
-  await broker.until.groupLag("mail", 0, { timeout: "60s" })
+  await broker.until.groupLag("mail", 0, { timeout: hangMs })
   await broker.clock.advance("21 days")
   assert.equal(await stored(broker), 1)
 })
@@ -75,7 +76,7 @@ async function withConsumerLetter(broker: Broker, deadLetterTopic: string) {
   await broker.produce("jobs", "invoice")
   const consumer = client.consumer({ group: "mail", topics: ["jobs"], from: "earliest" })
   void consumer.run(() => Promise.reject(new Error("no")), { deadLetterTopic })
-  await broker.until.groupLag("mail", 0, { timeout: "60s" })
+  await broker.until.groupLag("mail", 0, { timeout: hangMs })
   return { consumer, letters: client.deadLetters({ group: "mail", deadLetterTopic }) }
 }
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { hangMs } from "../../../verify/harness/until.js"
 import { long, string, topic, topology, tumbling } from "../../streams/index.js"
 import { copy } from "../../streams/runtime/fixtures/topologies.js"
 import { type Broker, createBroker } from "./index.js"
@@ -54,8 +55,8 @@ for (const clock of ["real", "manual"] as const)
     )
     await broker.produce("visits", { key: "home", value: "one" })
     await broker.produce("jobs", { value: "failing", delay: "719h" }, { value: "first", delay: "2h" })
-    await broker.until.groupLag("app", 0, { timeout: 60_000 })
-    await broker.until.groupStable("readers", 1)
+    await broker.until.groupLag("app", 0, { timeout: hangMs })
+    await broker.until.groupStable("readers", 1, { timeout: hangMs })
 
     await broker.clock.advance("30 days")
     const isSchedule = (event: string) => event.endsWith("schedule")

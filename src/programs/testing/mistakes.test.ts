@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { hangMs } from "../../../verify/harness/until.js"
 import { bytes, type Codec, json, type ProducerRecord, schema, string, topic } from "../../client/index.js"
 import { Kafka } from "../../client/kafkajs/index.js"
 import { testTopology, topology } from "../../streams/index.js"
@@ -135,7 +136,7 @@ test("the API of kafkajs sends any timestamp, and a stream application copies it
   const app = topology()
   app.stream(orders).repartition().toTable({ order: "arrival" }).toStream().to(topic("copies", orders.codecs))
   await broker.streams(app, { group: "copy" })
-  await broker.until.records("copies", 1)
+  await broker.until.records("copies", 1, { timeout: hangMs })
   assert.ok(times.includes((await broker.records("copies"))[0]!.timestamp))
 })
 

@@ -1,6 +1,7 @@
 /** Tests of methods of the client and the test broker that other tests reach only through commands. */
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { hangMs } from "../../../verify/harness/until.js"
 import { copy } from "../../streams/runtime/fixtures/topologies.js"
 import { createBroker, simulate } from "./index.js"
 
@@ -102,7 +103,7 @@ test("a stream application that processes records knows the partitions of its ow
     { group: "copy" },
   )
   await broker.produce("lines", "a")
-  await broker.until.records("copies", 1, { timeout: 120_000 })
+  await broker.until.records("copies", 1, { timeout: hangMs })
   assert.deepEqual(
     ["lines", "copies", "other"].map((topic) => app.partitionCount(topic)),
     [2, 1, undefined],

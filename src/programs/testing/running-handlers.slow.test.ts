@@ -1,12 +1,11 @@
 import assert from "node:assert/strict"
 import { createHook } from "node:async_hooks"
-import { pbkdf2 } from "node:crypto"
 import { test } from "node:test"
-import { promisify } from "node:util"
+import { setTimeout as sleep } from "node:timers/promises"
 import { createBroker } from "./index.js"
 
-/** Ends outside the broker's world, after tens of milliseconds. */
-const realWork = () => promisify(pbkdf2)("", "", 50_000, 8, "sha256")
+/** Ends outside the broker's world. The clock counts its wait in real timers too, so a slow machine delays both. */
+const realWork = () => sleep(30)
 const mails = { group: "g", topics: ["mails"], from: "earliest" } as const
 
 for (const clock of ["manual", "real"] as const) {

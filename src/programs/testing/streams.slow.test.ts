@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { hangMs } from "../../../verify/harness/until.js"
 import { copy, wordCount } from "../../streams/runtime/fixtures/topologies.js"
 import { type Broker, createBroker, simulate } from "./index.js"
 
@@ -7,7 +8,7 @@ const topics = { lines: 2, counts: 1, copies: 1 }
 const options = { group: "words", cacheBytes: 0 }
 
 const countsOf = async (broker: Broker, count: number): Promise<number[]> => {
-  await broker.until.records("counts", count, { isolationLevel: "read_committed", timeout: 120_000 })
+  await broker.until.records("counts", count, { isolationLevel: "read_committed", timeout: hangMs })
   const records = await broker.records("counts", { isolationLevel: "read_committed" })
   return records.map(({ value }) => Number(value!.readBigInt64BE()))
 }

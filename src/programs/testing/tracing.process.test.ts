@@ -12,6 +12,7 @@ import {
   PeriodicExportingMetricReader,
 } from "@opentelemetry/sdk-metrics"
 import { InMemorySpanExporter, type ReadableSpan, SimpleSpanProcessor, TracerProvider } from "@opentelemetry/sdk-trace"
+import { hangMs } from "../../../verify/harness/until.js"
 import { Client, type ConsumerRecord, json, string, topic } from "../../client/index.js"
 import { Kafka } from "../../client/kafkajs/index.js"
 import { topology } from "../../streams/index.js"
@@ -71,7 +72,7 @@ test("one trace goes from an HTTP request through a topic and a stream applicati
   await broker.streams(wordCount(), { group: "app" })
   const queue = broker.client().queue({ group: "workers", topics: ["counts"], from: "earliest" })
   void queue.run(({ key }) => ownSpan(`job ${key}`))
-  await broker.until.is("all spans have ended", () => sdk.all().length >= 16)
+  await broker.until.is("all spans have ended", () => sdk.all().length >= 16, { timeout: hangMs })
   const between = "app-totals-repartition"
   const steps = ["process lines", `send ${between}`, `process ${between}`, "send counts", "process counts"]
   for (const word of ["a", "b"])
@@ -103,7 +104,7 @@ test("the span of a stream record contains its asynchronous function and has its
     return line
   }
   await broker.streams(copy(change), { group: "app", onError: "skip", logger: {} })
-  await broker.until.is("the copy is sent", () => sdk.named("send copies").length > 0)
+  await broker.until.is("the copy is sent", () => sdk.named("send copies").length > 0, { timeout: hangMs })
   const [bad, good] = sdk.named("process lines")
   assert.deepEqual([bad!.attributes["error.type"], good!.attributes["error.type"]], ["RangeError", undefined])
   const parents = ["bad", "good", "send copies"].map((name) => sdk.named(name)[0]!.parentSpanContext?.spanId)
@@ -165,7 +166,7 @@ test("a record keeps its own context, and a failed send and a job that takes too
   await assert.rejects(client.producer().send({ topic: "t", value: null, partition: 7 }))
   const queue = client.queue({ group: "q", topics: ["t"], from: "earliest" })
   void queue.run(() => new Promise(() => {}), { timeout: 1, retry: { attempts: 1 } })
-  await broker.until.is("the job has failed", () => sdk.all().length > 2)
+  await broker.until.is("the job has failed", () => sdk.all().length > 2, { timeout: hangMs })
   await queue.close()
   await client.deadLetters({ group: "q" }).redrive()
   assert.deepEqual(
@@ -186,7 +187,9 @@ test("a record that cannot be decoded has a failed span in its trace, which does
   const app = topology()
   app.stream(typed).to(topic("dead", { key: string, value: json() }))
   await broker.streams(app, { group: "app", onError: "deadLetter", logger: {}, ...options })
-  await broker.until.is("each has written a letter", async () => (await broker.records("dead")).length === 3)
+  await broker.until.is("each has written a letter", async () => (await broker.records("dead")).length === 3, {
+    timeout: hangMs,
+  })
   assert.deepEqual(
     sdk.named("process t").map((span) => [sdk.pathTo(span)[0], span.status.code, span.status.message]),
     Array(3).fill(["send t", SpanStatusCode.ERROR, undefined]),
@@ -224,7 +227,9 @@ test("the kafkajs entry, the registry's log and clients with tracing: false have
   await broker.streams(copy(String), { group: "app", tracing: false })
   const change = { method: "PUT", headers: { "content-type": "application/json" }, body: '{"compatibility":"NONE"}' }
   assert.equal((await fetch(`${broker.httpUrl}/config`, change)).status, 200)
-  await broker.until.is("both are copied", async () => (await broker.records("copies")).length === 2)
+  await broker.until.is("both are copied", async () => (await broker.records("copies")).length === 2, {
+    timeout: hangMs,
+  })
   assert.deepEqual([sdk.all(), (await broker.records("copies")).map(headerKeys)], [[], ["", ""]])
 })
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { hangMs } from "../../../verify/harness/until.js"
 import { json, string, topic } from "../../client/index.js"
 import { createBroker } from "./index.js"
 
@@ -8,7 +9,7 @@ const orders = topic("orders", { key: string, value: json<{ item: string }>() })
 test("the test broker encodes, counts and decodes the records of a typed topic", async () => {
   await using broker = await createBroker({ topics: { orders: 1 } })
   await broker.produce(orders, { key: "ann", value: { item: "tea" } }, [{ key: "ann", value: null }])
-  await broker.until.records(orders, 2)
+  await broker.until.records(orders, 2, { timeout: hangMs })
   const found = await broker.records(orders)
   assert.deepEqual(
     found.map(({ key, value }) => `${key} ${value?.item}`),

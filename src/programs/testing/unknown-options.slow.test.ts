@@ -1,6 +1,7 @@
 /** Gives an unknown option to each public call outside the API of kafkajs. */
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { hangMs } from "../../../verify/harness/until.js"
 import {
   Client,
   closeOnSignal,
@@ -238,7 +239,7 @@ withBroker("the handlers of consumers and queues may pass their context as optio
   const handler = (_: unknown, context: HandlerContext) => producer.send({ topic: "out", value: "v" }, context)
   await client.consumer({ group: "g", topics: ["t"], until: "latest" }).run(handler)
   void client.queue({ group: "q", topics: ["t"], from: "earliest" }).run(handler)
-  await broker.until.records("out", 2)
+  await broker.until.records("out", 2, { timeout: hangMs })
 })
 
 withBroker("a wrong signal or handler is refused, and the consumer can still run", async (broker) => {
