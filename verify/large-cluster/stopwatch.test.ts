@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { Worker } from "node:worker_threads"
+import { hangMs } from "../harness/until.js"
 import { startStopwatch } from "./stopwatch.js"
 
 const busyMs = 100
@@ -16,6 +17,6 @@ test("the CPU time of other threads is not counted", { skip: process.platform !=
   const done = new Int32Array(new SharedArrayBuffer(4))
   new Worker(busyThread, { eval: true, workerData: done, execArgv: [] })
   const stop = startStopwatch()
-  assert.notEqual(Atomics.wait(done, 0, 0, 60_000), "timed-out")
+  assert.notEqual(Atomics.wait(done, 0, 0, hangMs), "timed-out")
   assert.ok(stop() < busyMs / 2)
 })

@@ -74,7 +74,7 @@ test("a new member gets tasks of every subtopology", () => {
   assert.deepEqual(names(result.get("b")!.active), ["0_2", "0_3", "1_2", "1_3"])
 })
 
-test("10,000 tasks of 2,000 members stay where they are if nothing changes", { timeout: 20_000 }, () => {
+test("10,000 tasks of 2,000 members stay where they are if nothing changes", () => {
   const ids = Array.from({ length: 2000 }, (_, index) => `p${index >> 2}-${index}`)
   const tasks = [stateful(5000), stateful(5000, "1")]
   const first = assign(ids, tasks, 2)

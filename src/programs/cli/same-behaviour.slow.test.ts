@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { hangMs } from "../../../verify/harness/until.js"
 import { type Broker, createBroker } from "../testing/index.js"
 import { runOttla } from "./fixtures/command.js"
 import { byClient, byCommand, byHttp, type Interface, type PlainRecord, plain } from "./fixtures/interfaces.js"
@@ -42,7 +43,7 @@ async function firstValue(by: Interface, broker: Broker, topic: string, groupId?
     if ((await topicOf(broker, topic)) !== undefined) await broker.produce(topic, "new")
     return isOver
   }
-  return (await Promise.all([first, broker.until.is("a record is read", store, { timeout: "1 min" })]))[0]
+  return (await Promise.all([first, broker.until.is("a record is read", store, { timeout: hangMs })]))[0]
 }
 
 async function valuesAfterAbort(by: Interface, broker: Broker, isolation?: "read_uncommitted"): Promise<unknown> {
@@ -53,7 +54,7 @@ async function valuesAfterAbort(by: Interface, broker: Broker, isolation?: "read
   })
   await assert.rejects(aborted, /abort/)
   await broker.produce("t", "end")
-  await broker.until.records("t", 1, { isolationLevel: "read_committed" })
+  await broker.until.records("t", 1, { isolationLevel: "read_committed", timeout: hangMs })
   return (await by.all("t", isolation)).map(({ value }) => value)
 }
 
@@ -172,7 +173,7 @@ for (const [rule, { createsTopics = true, run, expected, except }] of Object.ent
       return await run(open(broker), broker).catch(({ message }: Error) => message)
     }
     const [client, command, http] = await Promise.all(
-      [(broker: Broker) => byClient(broker, createsTopics ? 60_000 : 1_000), byCommand, byHttp].map(resultOf),
+      [(broker: Broker) => byClient(broker, createsTopics ? hangMs : 1_000), byCommand, byHttp].map(resultOf),
     )
     assert.deepEqual({ client, command, http }, { client: expected, command: expected, http: expected, ...except })
   })

@@ -4,6 +4,7 @@ import { connect as connectHttp2 } from "node:http2"
 import { connect } from "node:net"
 import { text } from "node:stream/consumers"
 import { test } from "node:test"
+import { hangMs } from "../../../../verify/harness/until.js"
 import { start } from "../../../../verify/harness/processes.js"
 import { RunningTool } from "../../../../verify/harness/running-tool.js"
 
@@ -85,7 +86,7 @@ test("a session of HTTP/2 ends after its running request", async () => {
 })
 
 test("an event stream is known by the headers of writeHead", async () => {
-  const [tool, port] = await serving("http", "server", { requestsMs: 5_000 })
+  const [tool, port] = await serving("http", "server", {})
   void get(port, "/head")
   await tool.printed(/got/)
   assert.equal(await tool.end("SIGTERM"), 0)
@@ -93,7 +94,7 @@ test("an event stream is known by the headers of writeHead", async () => {
 })
 
 test("the event streams of HTTP/2 are closed, and its requests finish", async () => {
-  const [tool, port] = await serving("http2", "server", { requestsMs: 5_000 })
+  const [tool, port] = await serving("http2", "server", {})
   const session = connectHttp2(`http://127.0.0.1:${port}`)
   for (const headers of [{ ":path": "/head" }, { ":path": "/events", accept: "text/event-stream" }])
     session.request(headers).resume()
@@ -134,7 +135,7 @@ for (const reader of ["consumer", "queue"])
         await new Promise((resolve) => setTimeout(resolve, 500))
         console.log("finished")
       }
-      await client.${reader}({ group: "g", topics: ["jobs"], from: "earliest" }).run(handler, { stopTimeout: "1m" })`
+      await client.${reader}({ group: "g", topics: ["jobs"], from: "earliest" }).run(handler, { stopTimeout: ${hangMs} })`
     const tool = new RunningTool("the program", start(process.execPath, ["--input-type=module", "-e", program]))
     assert.equal(await tool.ended(), 0, tool.output)
     assert.match(tool.stdout, /finished/)

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { spawnSync } from "node:child_process"
 import { mock, test } from "node:test"
+import { hangMs } from "../../../../verify/harness/until.js"
 import { nodeClock } from "./clock.js"
 import { createLogger } from "./logger.js"
 import { nodeRandom } from "./random.js"
@@ -102,9 +103,10 @@ test("long timers run in order and not early, unless they are cancelled before o
   const startMs = performance.now()
   const keepAlive = setInterval(() => {}, 1000)
   const long = (name: string) => timers.after(250, () => ran.push(name))
+  // It is set first, so that it is due before the long timers however slowly these lines run.
+  timers.after(100, () => late.cancel())
   const [early, late] = [long("cancelled early"), long("cancelled late"), long("first"), long("second")]
   early.cancel()
-  timers.after(100, () => late.cancel())
   await new Promise<void>((resolve) => timers.after(260, resolve))
   clearInterval(keepAlive)
   assert.deepEqual(ran, ["first", "second"])
@@ -116,7 +118,7 @@ test("long timers run again after fake timers have discarded their calls", async
   mock.timers.enable({ apis: ["setTimeout"] })
   timers.after(1000, () => {}).cancel()
   mock.timers.reset()
-  const keepAlive = setTimeout(() => {}, 5000)
+  const keepAlive = setTimeout(() => {}, hangMs)
   await new Promise<void>((resolve) => timers.after(100, () => timers.after(200, resolve)))
   clearTimeout(keepAlive)
 })

@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { after, before, test } from "node:test"
+import { until } from "../../../../verify/harness/until.js"
 import { Client } from "../../../client/index.js"
 import { RunningBroker, runOttla, runProgram } from "../fixtures/command.js"
 
@@ -27,6 +28,12 @@ async function fails(tool: string, line: string, pattern: RegExp): Promise<void>
   const { code, out, err } = await run(tool, line)
   assert.equal(code, 1, `${tool} ${line}`)
   assert.match(out + err, pattern)
+}
+
+/** A consumer must do its work before its time is over, and then ends by it. Each attempt doubles the time. */
+function withEnoughTime<T>(what: string, attempt: (timeoutFlag: string) => Promise<T | false>): Promise<T> {
+  let attempts = 0
+  return until(what, () => attempt(`--timeout-ms ${300 * 2 ** attempts++}`))
 }
 
 test("kafka-topics creates, describes, extends and deletes topics", async () => {
@@ -75,7 +82,10 @@ test("the console consumer prints the records that the console producer sends", 
   )
   assert.deepEqual([consumed.code, consumed.out], [0, "Offset:0\tk1\tv1\nOffset:1\tk2\tv2\n"])
   assert.match(consumed.err, /^Processed a total of 2 messages\n$/)
-  const waited = await run("console-consumer", "--topic con --partition 0 --offset 1 --timeout-ms 300")
+  const waited = await withEnoughTime("a record is printed", async (timeout) => {
+    const ran = await run("console-consumer", `--topic con --partition 0 --offset 1 ${timeout}`)
+    return (ran.out !== "" || ran.code !== 0) && ran
+  })
   assert.deepEqual([waited.code, waited.out], [0, "v2\n"])
   assert.match(waited.err, /TimeoutException\nProcessed a total of 1 messages/)
   await fails("console-producer", "--topic con --property parse.key", /Invalid property 'parse\.key'/)
@@ -360,9 +370,12 @@ test("the console consumers wait for a topic that does not exist yet, and print 
     await matching
     for (const line of ["--include absent.*", "--topic absent --command-property allow.auto.create.topics=false"])
       await prints("console-consumer", `${line} --timeout-ms 300`, "")
-    await prints("console-share-consumer", "--topic later-3 --timeout-ms 1000", "")
+    await withEnoughTime("the share consumer creates its topic", async (timeout) => {
+      await prints("console-share-consumer", `--topic later-3 ${timeout}`, "")
+      return has("later-3")
+    })
     await prints("verifiable-producer", "--topic later-4 --max-messages 1", /producer_send_success/)
-    assert.deepEqual([await has("absent"), await has("later-3")], [false, true])
+    assert.equal(await has("absent"), false)
   } finally {
     await client.close()
   }

@@ -84,7 +84,7 @@ test("a program that cannot be started ends the worker, and a second signal kill
   assert.deepEqual([code, /cannot be started.*#!/.test(err)], [1, true], err)
   assert.ok(Number((await first("ottla group lag m")).lag) >= 4)
   // The output ends only when the program has ended.
-  const killed = await broker.shell(`${work} -- sh -c 'kill $PPID; kill -INT $PPID; sleep 5; echo alive' | cat`)
+  const killed = await broker.shell(`${work} -- sh -c 'kill $PPID; kill -INT $PPID; sleep 600; echo alive' | cat`)
   assert.equal(killed.out, "")
 })
 

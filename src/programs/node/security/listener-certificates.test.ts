@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { test } from "node:test"
+import { hangMs } from "../../../../verify/harness/until.js"
 import { loadServerConfig } from "../../../core/config/server-config.js"
 import { createNodeEnv } from "../../../core/env/node/index.js"
 import { BufferPool } from "../../../core/base/buffer-pool.js"
@@ -48,7 +49,7 @@ test("a changed store is checked before it is accepted, and applies from the fir
     })
     const resources = [{ resourceType: 4, resourceName: "1", configs: [{ name, value, configOperation: 0 }] }]
     const answer = await peer
-      .request(incrementalAlterConfigs, { resources, validateOnly: false }, { timeoutMs: 30_000 })
+      .request(incrementalAlterConfigs, { resources, validateOnly: false }, { timeoutMs: hangMs })
       .finally(() => peer.close())
     return String(answer.response.responses[0]!.errorMessage)
   }
@@ -98,7 +99,7 @@ test("without super.users, certificates for the controllers' hosts are nodes and
     await using client = new Client({ bootstrap: `127.0.0.1:${address.port}`, tls })
     const peer = client.admin().connectTo(address)
     const { response } = await peer.request(readClusterMetadata, readClusterMetadata.request.create(), {
-      timeoutMs: 30_000,
+      timeoutMs: hangMs,
     })
     peer.close()
     assert.equal(response.errorCode, expected)
