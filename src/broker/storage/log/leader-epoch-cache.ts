@@ -23,9 +23,10 @@ export class LeaderEpochCache {
   /** The entries have changed since the file was written. The log resets this when it writes the file. */
   dirty = false
 
+  /** `entries` may come from a file or a peer. One that contradicts a later one is dropped. */
   constructor(entries: readonly EpochEntry[] = []) {
     this.#entries = []
-    for (const { epoch, startOffset } of entries) this.assign(epoch, startOffset)
+    for (const { epoch, startOffset } of entries) this.assign(epoch, Math.max(0, startOffset))
     this.dirty = false
   }
 

@@ -33,7 +33,10 @@ export class LogOffsets {
   remoteBelow: number
 
   constructor(initial: InitialOffsets) {
-    const { logStartOffset, logEndOffset, flushedOffset = logEndOffset, highWatermark, firstDirtyOffset = -1 } = initial
+    // The offsets come from checkpoint files, which have no checksum.
+    const logStartOffset = Math.max(0, initial.logStartOffset)
+    const logEndOffset = Math.max(0, initial.logEndOffset)
+    const { flushedOffset = logEndOffset, highWatermark, firstDirtyOffset = -1 } = initial
     this.#firstDirtyOffset = firstDirtyOffset
     this.remoteBelow = initial.remoteBelow ?? 0
     this.#logStartOffset = logStartOffset

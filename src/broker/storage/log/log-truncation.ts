@@ -10,6 +10,7 @@ import { batchLastOffset } from "../../../core/protocol/batch-header.js"
 import type { LogDamage } from "../damage/log-damage.js"
 import type { Damage } from "../damage/segment-checks.js"
 import { checkDeletion, type Reason } from "../deletion/deletion-reasons.js"
+import { LeaderEpochCache } from "./leader-epoch-cache.js"
 import type { LogCommon } from "./log-common.js"
 import type { LogMemory } from "./log-memory.js"
 import type { LogWriter } from "./log-writer.js"
@@ -157,10 +158,12 @@ export class LogTruncation {
 
   /** Removes all local records and continues after those that are in the object store. */
   async restartAfterRemote(
-    { logStartOffset, offset, epochs, producers }: LocalStartState,
+    { logStartOffset, offset, epochs: received, producers }: LocalStartState,
     reason: Reason,
   ): Promise<void> {
     checkDeletion(reason, "local", this.#common, offset)
+    // The epochs come from a peer or from the object store, so they may be in any order.
+    const epochs = new LeaderEpochCache(received.filter(({ startOffset }) => startOffset < offset)).entries
     const common = this.#common
     const { disk, clock } = common.home.env
     await this.#writer.exclusively(async () => {

@@ -357,6 +357,8 @@ export class LogWriter implements JournaledLog {
     this.#common.segments = this.#common.segments.slice(0, this.#common.segments.indexOf(first) + 1)
     this.#seals.dropReopened()
     this.#common.undoUnwritten()
+    // A deletion of unwritten records has moved the start of their epoch beyond the new end.
+    this.#common.epochs.truncateFromEnd(this.#common.logEndOffset + 1)
     for (const { buffer } of undone) buffer.letGo()
     this.#common.listener.onAppendsLost(this.#common.logEndOffset)
   }

@@ -63,6 +63,15 @@ import type { AbortedTransaction } from "../producers/transaction-index.js"
 
 export * from "./log-contract.js"
 
+/** Larger offsets cannot be counted exactly. Only damage leads to them. */
+export const offsetMax = Number.MAX_SAFE_INTEGER
+
+/** Replicated bytes may be damaged. All others were validated or built by this node. */
+function invalidAppend(options: AppendOptions, problem: string): AppendResult {
+  invariant(options.origin === "replication", `an append was not validated: ${problem}`)
+  return refusedAppend(options, Errors.CORRUPT_MESSAGE, `a replicated batch is invalid: ${problem}`)
+}
+
 export class Log {
   /** Neither retention nor compaction begins while it is set. */
   isCleanupPaused = false
@@ -329,8 +338,8 @@ export class Log {
    *         epoch are overwritten, except for replicated batches. The buffer belongs to the log until `release` is
    *         called.
    * Errors: OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, RECORD_LIST_TOO_LARGE, KAFKA_STORAGE_ERROR (offline,
-   * full, or being truncated), OFFSET_OUT_OF_RANGE (replicated batches that do not continue the log). In these cases
-   * nothing was appended.
+   * full, being truncated, or no place for the offsets), OFFSET_OUT_OF_RANGE (replicated batches that do not continue
+   * the log), CORRUPT_MESSAGE (a replicated batch with an invalid header). In these cases nothing was appended.
    */
   append(bytes: Buffer, options: AppendOptions): AppendResult {
     const { origin, release } = options
@@ -341,20 +350,18 @@ export class Log {
     const { space } = this.#common.home
     const rank = rankOfAppend(this.topic, bytes, origin === "replication" && !options.canWait)
     if (!space.takes(rank)) return refusedAppend(options, Errors.KAFKA_STORAGE_ERROR, space.reason)
-    if (bytes.length > this.#common.config.segmentBytes) {
-      if (batchBytes(bytes) < bytes.length) return this.#appendOneByOne(bytes, options)
-      if (origin !== "replication")
-        return refusedAppend(
-          options,
-          Errors.RECORD_LIST_TOO_LARGE,
-          `${bytes.length} bytes do not fit into a segment of ${this.#common.config.segmentBytes}`,
-        )
-    }
+    const isOversized = bytes.length > this.#common.config.segmentBytes
+    if (isOversized && origin !== "replication" && batchBytes(bytes) >= bytes.length)
+      return refusedAppend(
+        options,
+        Errors.RECORD_LIST_TOO_LARGE,
+        `${bytes.length} bytes do not fit into a segment of ${this.#common.config.segmentBytes}`,
+      )
 
     let nextOffset = this.#common.logEndOffset
     let maxTimestamp = -1
-    for (let at = 0; at < bytes.length; at += batchBytes(bytes, at)) {
-      invariant(bytes.length - at >= oldEntryBytesMin, "an append was not validated: its header is incomplete")
+    for (let at = 0; at < bytes.length && nextOffset <= offsetMax; at += batchBytes(bytes, at)) {
+      if (bytes.length - at < oldEntryBytesMin) return invalidAppend(options, "its header is incomplete")
       if (origin !== "replication") {
         setBatchBaseOffset(bytes, at, nextOffset)
         setBatchLeaderEpoch(bytes, at, options.leaderEpoch)
@@ -365,11 +372,18 @@ export class Log {
           `${this.#common.name} ends at ${nextOffset}, a replicated batch starts at ${batchBaseOffset(bytes, at)}`,
         )
       const problem = headerProblem(bytes, at, bytes.length - at, nextOffset, false)
-      invariant(problem === undefined, `an append was not validated: ${problem}`)
+      if (problem !== undefined) return invalidAppend(options, problem)
       nextOffset = batchLastOffset(bytes, at) + 1
       const timestamp = batchMaxTimestamp(bytes, at)
       if (timestamp > maxTimestamp) maxTimestamp = timestamp
     }
+    const baseOffset = batchBaseOffset(bytes)
+    const lastOffset = nextOffset - 1
+    // The active segment begins after the log's end if a full disk has undone a gap that no index can span.
+    if (nextOffset > offsetMax || baseOffset < this.#common.active.baseOffset)
+      return refusedAppend(options, Errors.KAFKA_STORAGE_ERROR, `${this.name} has no place for offset ${lastOffset}`)
+    if ((isOversized || lastOffset - baseOffset > relativeOffsetMax) && batchBytes(bytes) < bytes.length)
+      return this.#appendOneByOne(bytes, options)
     if (origin === "client" && !isControlBatch(bytes)) {
       invariant(
         batchBytes(bytes) === bytes.length,
@@ -390,8 +404,6 @@ export class Log {
       }
     }
 
-    const baseOffset = batchBaseOffset(bytes)
-    const lastOffset = nextOffset - 1
     try {
       if (this.#common.active.shouldRoll(this.#common.config, bytes.length, lastOffset, maxTimestamp, options.nowMs)) {
         // A gap belongs to the new segment. If the append is undone, the next one can have an offset in the gap.
@@ -427,7 +439,7 @@ export class Log {
     }
   }
 
-  /** Distributes several batches that are larger than a segment over several segments. */
+  /** Distributes batches over several segments, because their bytes or their offsets do not fit into one. */
   #appendOneByOne(bytes: Buffer, options: AppendOptions): AppendResult {
     let parts = 1
     const release = () => {
