@@ -12,7 +12,7 @@ import type { fetch } from "../../core/protocol/messages/fetch.js"
 import { listOffsets } from "../../core/protocol/messages/list-offsets.js"
 import { readLocalStart } from "../../core/protocol/messages/read-local-start.js"
 import { type Reason, reasons } from "../storage/deletion/deletion-reasons.js"
-import type { Log } from "../storage/log/log.js"
+import { type Log, offsetMax } from "../storage/log/log.js"
 import { checkFetchedRecords } from "./fetched-records.js"
 import { type Fetcher, type FollowerState, truncationOffset } from "./follower-state.js"
 import type { Partition } from "./partition.js"
@@ -288,7 +288,7 @@ export class FetchAnswers {
       const start = { ...answer.response, producers: Buffer.from(answer.response.producers) }
       answer.release()
       if (start.errorCode !== Errors.NONE || start.offset <= log.logEndOffset) return undefined
-      if (start.logStartOffset > start.offset) return undefined
+      if (start.logStartOffset < 0 || start.logStartOffset > start.offset || start.offset > offsetMax) return undefined
       const fields = { partition: name, logEndOffset: log.logEndOffset, offset: start.offset }
       this.options.env.log.log("info", "a replica continues after the records that are in the object store", fields)
       return (own) => own.restartAfterRemote(start, reasons.inStore(start.offset))
@@ -354,7 +354,7 @@ export class FetchAnswers {
     )
     const found = answer?.response.topics[0]?.partitions[0]
     answer?.release()
-    return found === undefined || found.errorCode !== Errors.NONE || found.offset < 0 ? undefined : found.offset
+    return found?.errorCode === Errors.NONE && found.offset >= 0 && found.offset <= offsetMax ? found.offset : undefined
   }
 }
 

@@ -17,6 +17,7 @@ import {
   magicEndBytes,
 } from "../../core/protocol/batch-header.js"
 import { hasValidChecksum } from "../../core/protocol/record-batch.js"
+import { offsetMax } from "../storage/log/log.js"
 
 export interface FetchedRecordRules {
   /** The end of the follower's log. */
@@ -67,6 +68,7 @@ export function checkFetchedRecords(records: Buffer, rules: FetchedRecordRules):
     else if (baseOffset > Math.max(nextOffset, rules.fetchOffset)) hasGaps = true
     epoch = leaderEpoch
     nextOffset = batchLastOffset(records, at) + 1
+    if (nextOffset > offsetMax) return bad(`base offset ${baseOffset} is too large`)
     if (nextOffset <= rules.fetchOffset) return bad(`the batch at ${baseOffset} ends before ${rules.fetchOffset}`)
     at += size
   }

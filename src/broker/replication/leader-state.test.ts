@@ -281,3 +281,16 @@ test("commits do not wait for a follower outside the in-sync set that needs many
   t.fetch(1, 50)
   assert.equal(t.committable(60), 60)
 })
+
+test("a replica that the metadata names twice is one follower", () => {
+  const t = new LeaderTest({ replicas: [0, 1, 1], isr: [0, 1] })
+  t.nowMsNow += 1000
+  t.fetch(1, 50)
+  assert.equal(t.leader.proposeShrink(50, t), undefined)
+  assert.equal(t.committable(), 50)
+})
+
+test("an in-sync broker without a replica is proposed without an epoch, so that the controller decides", () => {
+  const { leader } = new LeaderTest({ isr: [0, 7] })
+  assert.deepEqual(leader.isrWithEpochs([7], 10), [{ brokerId: 7, brokerEpoch: -1 }])
+})

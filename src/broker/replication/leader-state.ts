@@ -156,7 +156,7 @@ export class LeaderState {
     const { replicas, isr } = this.#state
     if (replicas.length === this.#followers.length + 1 && this.#followers.every((f) => replicas.includes(f.brokerId)))
       return
-    this.#followers = replicas
+    this.#followers = [...new Set(replicas)]
       .filter((brokerId) => brokerId !== this.nodeId)
       .map(
         (brokerId) =>
@@ -327,9 +327,7 @@ export class LeaderState {
   isrWithEpochs(isr: readonly BrokerId[], ownEpoch: BrokerEpoch): { brokerId: BrokerId; brokerEpoch: BrokerEpoch }[] {
     return isr.map((brokerId) => {
       if (brokerId === this.nodeId) return { brokerId, brokerEpoch: ownEpoch }
-      const follower = this.follower(brokerId)
-      invariant(follower !== undefined, "every in-sync broker must have a replica")
-      return { brokerId, brokerEpoch: follower.brokerEpoch }
+      return { brokerId, brokerEpoch: this.follower(brokerId)?.brokerEpoch ?? -1 }
     })
   }
 

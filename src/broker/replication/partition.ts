@@ -131,6 +131,8 @@ export class Partition implements LogListener {
   /** The replica has moved to another log directory. The new log has the same records. */
   replaceLog(log: Log): void {
     invariant(log.logEndOffset >= this.highWatermark, "a moved log must have all committed records")
+    // The high watermark may have moved while the new directory stored its checkpoints.
+    log.updateHighWatermark(Math.max(log.highWatermark, this.highWatermark))
     this.#log.listener = silentListener
     log.producers.awaitLike(this.#log.producers)
     log.config = this.#log.config
