@@ -84,6 +84,11 @@ export class Following {
       return false
     }
     this.heardFromLeader(role, nowMs)
+    // No log has a later epoch than its leader. With such a snapshot, this log would be ahead of the node's epoch.
+    if (answer.comparison.kind === "snapshot" && answer.comparison.id.epoch > this.node.epoch) {
+      this.node.fetch.wasOfNoUse(nowMs)
+      return false
+    }
     // This node may lack some of the known committed records.
     const committed = Math.min(this.node.knownCommitted, this.node.log.logEndOffset)
     const step = nextStep(this.node.log, committed, answer.comparison)

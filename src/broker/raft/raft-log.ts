@@ -4,7 +4,6 @@
  * It appends records as a leader or follower, and reads them. `core.ts` decides whether this node may append. A batch
  * of another node is accepted only if it is complete, continues the log, and has no later epoch than the fetch.
  */
-import { invariant } from "../../core/base/assert.js"
 import type { Offset, Uuid } from "../../core/base/ids.js"
 import { MalformedError } from "../../core/base/reader.js"
 import { defaultLogConfig } from "../../core/config/log-config.js"
@@ -33,7 +32,13 @@ import type { LogView } from "./log-view.js"
 import { bootstrapFile, decodeSnapshot, encodeSnapshot, type SnapshotId } from "./snapshot-file.js"
 import { Snapshots } from "./snapshots.js"
 import { Troubles } from "./troubles.js"
-import { firstVoterRecords, kraftVersionControlRecord, VoterHistory, votersControlRecord } from "./voter-history.js"
+import {
+  checkControlRecords,
+  firstVoterRecords,
+  kraftVersionControlRecord,
+  VoterHistory,
+  votersControlRecord,
+} from "./voter-history.js"
 import type { VoterSet } from "./voter-set.js"
 
 export const metadataTopic = "__cluster_metadata"
@@ -291,7 +296,7 @@ export class RaftLog implements LogView {
       } finally {
         read.release()
       }
-      invariant(read.nextOffset > next, "a read of the metadata log returned nothing below its end")
+      if (read.nextOffset <= next) throw new MetadataLogError(`the metadata log has no record at ${next}`)
       next = read.nextOffset
     }
   }
@@ -366,7 +371,10 @@ export class RaftLog implements LogView {
     const whole = bytes.subarray(0, end)
     const starts = [...batchesIn(whole)].map(({ start }) => start)
     // Decoded before the append, so that the log never has records that cannot be decoded.
-    for (const start of starts) for (const _ of recordsOf(whole, start));
+    for (const start of starts) {
+      if (isControlBatch(whole, start)) checkControlRecords(recordsOf(whole, start))
+      else for (const _ of recordsOf(whole, start));
+    }
     const result = this.log.append(whole, { origin: "replication", leaderEpoch: epoch, nowMs })
     if (!result.ok) {
       this.env.log.log("warn", "the metadata log refused the leader's records", { reason: result.message })

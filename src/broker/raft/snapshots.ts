@@ -14,6 +14,7 @@ import {
   snapshotFileName,
   type SnapshotId,
 } from "./snapshot-file.js"
+import { checkControlRecords } from "./voter-history.js"
 
 const partSuffix = ".part"
 
@@ -61,7 +62,9 @@ export class Snapshots {
   /** The content of a snapshot. Undefined: it is damaged, which is logged. */
   async read(id: SnapshotId, suffix = ""): Promise<SnapshotContent | undefined> {
     try {
-      return decodeSnapshot(await this.env.disk.readFile(this.#pathOf(id, suffix), snapshotBytesMax))
+      const content = decodeSnapshot(await this.env.disk.readFile(this.#pathOf(id, suffix), snapshotBytesMax))
+      checkControlRecords(content.controls)
+      return content
     } catch (error) {
       if (!(error instanceof MalformedError)) throw error
       this.env.log.log("error", "a metadata snapshot is damaged and ignored", {

@@ -6,7 +6,7 @@
  * previous ones count again. If the log names no voters, those in the settings count.
  */
 import { type BrokerId, type Offset, zeroUuid } from "../../core/base/ids.js"
-import { Reader } from "../../core/base/reader.js"
+import { MalformedError, Reader } from "../../core/base/reader.js"
 import { kRaftVersionRecord, leaderChangeMessage, votersRecord } from "../../core/protocol/messages/control-records.js"
 import { controlRecordKey, controlRecordType, controlRecordTypes } from "../../core/protocol/record-batch.js"
 import { noVoters, type Voter, VoterSet } from "./voter-set.js"
@@ -79,8 +79,16 @@ export class VoterHistory {
   }
 }
 
+/** Throws `MalformedError` if `VoterHistory` could not apply one of the records. */
+export function checkControlRecords(records: Iterable<ControlRecord>): void {
+  const history = new VoterHistory()
+  for (const record of records) history.replay(record, 0)
+}
+
 function decodeVoters(value: Buffer): VoterSet {
   const { voters } = votersRecord.read(new Reader(value), 0)
+  if (new Set(voters.map(({ voterId }) => voterId)).size < voters.length)
+    throw new MalformedError("a record names a voter twice")
   return new VoterSet(
     voters.map(({ voterId, voterDirectoryId, endpoints, kRaftVersionFeature }) => ({
       id: voterId,
