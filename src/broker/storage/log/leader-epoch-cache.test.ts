@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { InvariantError } from "../../../core/base/assert.js"
 import { LeaderEpochCache } from "./leader-epoch-cache.js"
 
 const cacheOf = (...entries: [epoch: number, startOffset: number][]) =>
@@ -56,4 +57,13 @@ test("truncation from the end removes epochs without records, and truncation fro
   assert.deepEqual(pairs(cache), [[3, 20]])
   assert.equal(cache.epochAt(25), 3)
   assert.equal(cache.epochAt(19), -1)
+})
+
+test("restoring entries that are out of order stops the node", () => {
+  const first = { epoch: 2, startOffset: 10 }
+  for (const second of [
+    { epoch: 2, startOffset: 20 },
+    { epoch: 3, startOffset: 10 },
+  ])
+    assert.throws(() => cacheOf().restore([first, second]), InvariantError)
 })

@@ -5,6 +5,8 @@
  * only keeps them in memory; the log writes them to `leader-epoch-checkpoint`. Source: KIP-101, KIP-279; Kafka's
  * LeaderEpochFileCache.
  */
+import { invariant } from "../../../core/base/assert.js"
+
 export interface EpochEntry {
   readonly epoch: number
   readonly startOffset: number
@@ -38,6 +40,20 @@ export class LeaderEpochCache {
     return this.#entries.at(-1)?.epoch ?? -1
   }
 
+  /** Where the latest epoch begins. -1: there is none. */
+  get latestStartOffset(): number {
+    return this.#entries.at(-1)?.startOffset ?? -1
+  }
+
+  /** Checks the order of the entry in this slot and the one before it. */
+  #check(slot: number): void {
+    if (slot < 1 || slot >= this.#entries.length) return
+    const before = this.#entries[slot - 1]!
+    const entry = this.#entries[slot]!
+    invariant(before.epoch < entry.epoch, "the leader epochs of a log must increase")
+    invariant(before.startOffset < entry.startOffset, "a later leader epoch must begin at a later offset")
+  }
+
   /**
    * Stores that `epoch` starts at `startOffset`. Removes entries with a later start or a higher epoch: their records
    * were truncated.
@@ -53,6 +69,7 @@ export class LeaderEpochCache {
     }
     this.#entries.push({ epoch, startOffset })
     this.dirty = true
+    this.#check(this.#entries.length - 1)
   }
 
   /** The leader epoch of the record at `offset`. -1: unknown. */
@@ -99,6 +116,7 @@ export class LeaderEpochCache {
     }
     this.#entries = [{ epoch: holder.epoch, startOffset }, ...this.#entries.slice(floor + 1)]
     this.dirty = true
+    this.#check(1)
   }
 
   clear(): void {
@@ -110,5 +128,6 @@ export class LeaderEpochCache {
   restore(entries: readonly EpochEntry[]): void {
     this.#entries = [...entries]
     this.dirty = true
+    for (let slot = 1; slot < entries.length; slot++) this.#check(slot)
   }
 }

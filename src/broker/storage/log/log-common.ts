@@ -66,6 +66,19 @@ export class LogCommon extends LogOffsets {
     this.config = state.config
     this.segments = state.segments
     invariant(state.segments.length > 0, "a log always has an active segment")
+    this.checkEnd()
+  }
+
+  /** Checks that the last segment and the last epoch fit the offsets. To be called after the log's end has moved. */
+  checkEnd(): void {
+    const { active, epochs, logEndOffset } = this
+    this.assert(active.size === 0 || active.baseOffset <= logEndOffset, "a segment with records must begin in the log")
+    this.assert(epochs.latestStartOffset <= logEndOffset, "a leader epoch must not outlive its records")
+  }
+
+  protected override describe(): string {
+    // The constructor of the offsets checks them before the other fields exist.
+    return this.topic === undefined ? super.describe() : `${this.name}: ${super.describe()}`
   }
 
   get name(): string {

@@ -1,8 +1,9 @@
 /**
  * The offsets of one log, and all operations that change them.
  *
- * Invariants, except during a truncation: `syncedOffset <= flushedOffset, segmentOffset <= writtenOffset <=
- * logEndOffset`, and `logStartOffset <= highWatermark <= logEndOffset`.
+ * Each change checks the order: `syncedOffset <= flushedOffset, segmentOffset <= writtenOffset <= logEndOffset`, and
+ * `logStartOffset <= highWatermark <= logEndOffset`. The recovery point and the last stable offset are computed within
+ * these bounds.
  */
 import { invariant } from "../../../core/base/assert.js"
 
@@ -47,16 +48,26 @@ export class LogOffsets {
     this.#segmentOffset = logEndOffset
     this.#syncedOffset = flushedOffset
     this.#highWatermark = Math.max(this.localStartOffset, Math.min(highWatermark, logEndOffset))
+    this.#check()
+  }
+
+  /** An `invariant` whose message has the offsets. It builds the text only for a violation. */
+  assert(holds: boolean, meaning: string): void {
+    if (!holds) invariant(holds, `${meaning} (${this.describe()})`)
+  }
+
+  protected describe(): string {
+    return `start ${this.#logStartOffset}, high watermark ${this.#highWatermark}, synced ${this.#syncedOffset}, flushed ${this.#flushedOffset}, in segments ${this.#segmentOffset}, written ${this.#writtenOffset}, end ${this.#logEndOffset}`
   }
 
   #check(): void {
-    invariant(this.#syncedOffset <= this.#flushedOffset, "synced records must count as flushed")
-    invariant(this.#syncedOffset <= this.#segmentOffset, "synced records must be in their segments")
-    invariant(this.#flushedOffset <= this.#writtenOffset, "flushed records must be written")
-    invariant(this.#segmentOffset <= this.#writtenOffset, "records in segments must count as written")
-    invariant(this.#writtenOffset <= this.#logEndOffset, "written records must be in the log")
-    invariant(this.#highWatermark <= this.#logEndOffset, "committed records must be in the log")
-    invariant(this.#logStartOffset <= this.#logEndOffset, "a log must not start after its end")
+    this.assert(this.#syncedOffset <= this.#flushedOffset, "synced records must count as flushed")
+    this.assert(this.#syncedOffset <= this.#segmentOffset, "synced records must be in their segments")
+    this.assert(this.#flushedOffset <= this.#writtenOffset, "flushed records must be written")
+    this.assert(this.#segmentOffset <= this.#writtenOffset, "records in segments must count as written")
+    this.assert(this.#writtenOffset <= this.#logEndOffset, "written records must be in the log")
+    this.assert(this.#highWatermark <= this.#logEndOffset, "committed records must be in the log")
+    this.assert(this.#logStartOffset <= this.#highWatermark, "only committed records may be deleted")
   }
 
   /** First offset that can be read. */
@@ -117,23 +128,24 @@ export class LogOffsets {
   }
 
   cleanedTo(offset: number): void {
-    invariant(offset <= this.#logEndOffset, "compacted records must be in the log")
+    this.assert(offset <= this.#logEndOffset, "compacted records must be in the log")
     this.#firstDirtyOffset = offset
   }
 
   appendedTo(endOffset: number): void {
-    invariant(endOffset >= this.#logEndOffset, "an append must not shorten a log")
+    this.assert(endOffset >= this.#logEndOffset, "an append must not shorten a log")
     this.#logEndOffset = endOffset
+    this.#check()
   }
 
   wroteTo(offset: number): void {
-    invariant(offset >= this.#writtenOffset, "only a truncation removes written records")
+    this.assert(offset >= this.#writtenOffset, "only a truncation removes written records")
     this.#writtenOffset = offset
     this.#check()
   }
 
   wroteSegmentTo(offset: number): void {
-    invariant(offset >= this.#segmentOffset, "segments must be written in order")
+    this.assert(offset >= this.#segmentOffset, "segments must be written in order")
     this.#segmentOffset = offset
     this.#writtenOffset = Math.max(this.#writtenOffset, offset)
     this.#check()
@@ -152,24 +164,24 @@ export class LogOffsets {
   /** Undoes appends that neither a segment nor the journal has. */
   undoUnwritten(): void {
     this.#logEndOffset = this.#writtenOffset
-    this.lowerHighWatermark(this.#logEndOffset)
     // Deleted records can be unwritten too. New records must not get offsets below the start.
     this.#logStartOffset = Math.min(this.#logStartOffset, this.#logEndOffset)
-    this.#check()
+    this.lowerHighWatermark(this.#logEndOffset)
   }
 
   setHighWatermark(offset: number): void {
     this.#highWatermark = Math.max(this.#logStartOffset, Math.min(offset, this.#logEndOffset))
+    this.#check()
   }
 
   lowerHighWatermark(offset: number): void {
-    this.#highWatermark = Math.min(this.#highWatermark, offset)
+    this.setHighWatermark(Math.min(this.#highWatermark, offset))
   }
 
   raiseStart(offset: number): void {
-    invariant(offset >= this.#logStartOffset, "deleted records must stay deleted")
-    invariant(offset <= this.#highWatermark, "only committed records may be deleted")
+    this.assert(offset >= this.#logStartOffset, "deleted records must stay deleted")
     this.#logStartOffset = offset
+    this.#check()
   }
 
   /** The checkpoint of the log directory has this start offset. */
@@ -183,6 +195,7 @@ export class LogOffsets {
     this.#syncedOffset = Math.min(this.#syncedOffset, offset)
     this.#firstDirtyOffset = Math.min(this.#firstDirtyOffset, offset)
     this.truncations++
+    this.#check()
   }
 
   #endAt(offset: number): void {
@@ -190,11 +203,10 @@ export class LogOffsets {
   }
 
   truncatedTo(endOffset: number): void {
-    invariant(endOffset <= this.#logEndOffset, "a truncation must not extend a log")
+    this.assert(endOffset <= this.#logEndOffset, "a truncation must not extend a log")
     this.#endAt(endOffset)
-    this.lowerHighWatermark(endOffset)
     this.#logStartOffset = Math.min(this.#logStartOffset, endOffset)
-    this.#check()
+    this.lowerHighWatermark(endOffset)
   }
 
   /** The log has no local records and continues at this offset. */

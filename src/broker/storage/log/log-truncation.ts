@@ -102,6 +102,7 @@ export class LogTruncation {
       this.#common.truncatedTo(endOffset)
       this.#memory.dropFrom(endOffset)
       this.#common.epochs.truncateFromEnd(endOffset)
+      this.#common.checkEnd()
       await this.#common.untilDone(() => this.#seals.persistEpochs())
       await this.#reloadProducers(await this.#removeSnapshotsAbove(endOffset))
       // After a crash, the former start would hide the records that are written below it.
@@ -178,6 +179,7 @@ export class LogTruncation {
       common.remoteBelow = offset
       common.restartedAt(offset, logStartOffset)
       common.epochs.restore(epochs)
+      common.checkEnd()
       await this.#reloadProducers([offset])
       await this.#deletion.removeSegments(going, "in order")
       await this.#common.untilDone(() => this.#seals.persistEpochs())
@@ -206,6 +208,7 @@ export class LogTruncation {
     common.restartedAt(offset)
     common.producers.clear()
     common.epochs.clear()
+    common.checkEnd()
     await this.#common.untilDone(() => this.#seals.persistEpochs())
     await this.#common.untilDone(() => this.#deletion.ensureActiveFile())
     await this.#common.untilDone(() => common.home.checkpoint())

@@ -359,6 +359,7 @@ export class LogWriter implements JournaledLog {
     this.#common.undoUnwritten()
     // A deletion of unwritten records has moved the start of their epoch beyond the new end.
     this.#common.epochs.truncateFromEnd(this.#common.logEndOffset + 1)
+    this.#common.checkEnd()
     for (const { buffer } of undone) buffer.letGo()
     this.#common.listener.onAppendsLost(this.#common.logEndOffset)
   }

@@ -411,6 +411,7 @@ export class Log {
         this.#seals.rollTo(lastOffset - logEndOffset > relativeOffsetMax ? baseOffset : logEndOffset, options.nowMs)
       }
       const segment = this.#common.active
+      this.#common.assert(segment.baseOffset <= baseOffset, "a record must not be below the base of its segment")
       const mark = segment.mark()
       segment.append(bytes, this.#common.config.indexIntervalBytes)
       const epochsBefore = this.#takeInEpochs(bytes)
@@ -425,6 +426,8 @@ export class Log {
         options.isCold,
       )
       this.#common.appendedTo(nextOffset)
+      this.#common.assert(batchLeaderEpoch(bytes) <= this.latestEpoch, "a log must know the epochs of its records")
+      this.#common.checkEnd()
       this.#writer.add({ buffer, segment, mark, epochsBefore, producersBefore, usesReserve: rank > ranks.follower })
       space.accepted(bytes.length)
     } catch (error) {
