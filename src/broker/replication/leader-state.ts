@@ -131,6 +131,10 @@ export class LeaderState {
     return this.#state.leaderEpoch
   }
 
+  get partitionEpoch(): number {
+    return this.#state.partitionEpoch
+  }
+
   get followers(): readonly Follower[] {
     return this.#followers
   }
@@ -228,6 +232,13 @@ export class LeaderState {
     for (const follower of this.#followers)
       if (follower.safeOffset < offset && this.waitsFor(follower, logEndOffset, brokers)) offset = follower.safeOffset
     return offset
+  }
+
+  /** Whether all followers of the current and the proposed in-sync set have reported at least this position. */
+  isOnAllInSync(offset: Offset): boolean {
+    for (const { brokerId, safeOffset } of this.#followers)
+      if (safeOffset < offset && (this.isInSync(brokerId) || this.#proposed?.includes(brokerId) === true)) return false
+    return true
   }
 
   /** Whether commits wait for the follower, because it is in sync or about to join. */

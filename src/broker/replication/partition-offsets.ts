@@ -5,7 +5,6 @@
  * The high watermark never decreases. `log/log` has the records, and `leader-state` the rules of the in-sync set.
  * The methods here are called when one of them has changed.
  */
-import { invariant } from "../../core/base/assert.js"
 import type { Offset } from "../../core/base/ids.js"
 import type { ErrorCode } from "../../core/protocol/errors.js"
 import type { Reason } from "../storage/deletion/deletion-reasons.js"
@@ -22,6 +21,8 @@ export interface MeasuredReplica {
   readonly leadership: LeaderState | undefined
   /** A replica that follows must report its offsets to the leader. */
   followerAdvanced(): void
+  /** See `Partition.assert`. */
+  assert(holds: boolean, meaning: string): void
 }
 
 export class PartitionOffsets {
@@ -115,9 +116,10 @@ export class PartitionOffsets {
     if (leadership === undefined || leadership.isUnderMinIsr(log.config.minInsyncReplicas)) return
     const offset = leadership.committableOffset(this.locallySafeOffset, log.writtenOffset, this.brokers)
     if (offset <= log.highWatermark) return
-    invariant(offset <= this.locallySafeOffset, "acknowledged records must be safe on the leader")
+    this.replica.assert(offset <= this.locallySafeOffset, "acknowledged records must be safe on the leader")
+    this.replica.assert(leadership.isOnAllInSync(offset), "acknowledged records must be safe on all in-sync replicas")
     log.updateHighWatermark(offset)
-    invariant(log.highWatermark === offset, "acknowledged records must be below the high watermark")
+    this.replica.assert(log.highWatermark === offset, "acknowledged records must be below the high watermark")
     this.acknowledged.reached(offset)
     this.readers.committed()
   }
@@ -131,7 +133,7 @@ export class PartitionOffsets {
     const before = log.highWatermark
     if (offset <= before) return
     log.updateHighWatermark(offset)
-    invariant(log.highWatermark >= before, "only a truncation lowers the high watermark")
+    this.replica.assert(log.highWatermark >= before, "only a truncation lowers the high watermark")
     if (log.highWatermark > before) this.readers.committed()
   }
 

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { InvariantError } from "../../core/base/assert.js"
 import { zeroUuid } from "../../core/base/ids.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { inLogWorld, type LogWorld, records, topicId } from "../storage/fixtures/log-world.js"
@@ -59,4 +60,24 @@ test("the high watermark does not go back when a follower continues in another d
     partition.offsets.followHighWatermark(6)
     partition.replaceLog(copy)
     assert.equal(partition.highWatermark, 6)
+  }))
+
+test("a commit that an in-sync follower lacks stops the node before it is acknowledged", () =>
+  inLogWorld(async (t) => {
+    const partition = await leaderIn(t)
+    partition.leadership!.waitsFor = () => false
+    assert.throws(() => partition.followersChanged(), { name: "InvariantError", message: /all in-sync replicas \(t-0/ })
+    assert.equal(partition.highWatermark, 0)
+  }))
+
+test("a follower's position that was not checked against the log stops the node", () =>
+  inLogWorld(async (t) => {
+    await assert.rejects(fetchAt(await leaderIn(t), 6, -1, 7), InvariantError)
+  }))
+
+test("a leadership that misses a change of the metadata stops the node", () =>
+  inLogWorld(async (t) => {
+    const partition = await leaderIn(t)
+    partition.leadership!.update = () => {}
+    assert.throws(() => partition.update({ ...ledState, partitionEpoch: 10 }), InvariantError)
   }))

@@ -114,6 +114,29 @@ export class Partition implements LogListener {
     this.offsets = new PartitionOffsets(this, home)
     log.listener = this
     this.#maybeBecomeLeader()
+    this.#check()
+  }
+
+  /**
+   * Checks that the role fits the metadata, after either has changed. The epochs in the metadata are input: they go
+   * back if the controllers are restored from a copy.
+   */
+  #check(): void {
+    const leader = this.#leader
+    if (leader === undefined) return
+    this.assert(this.#stoppedFor === undefined, "a stopped replica must not lead")
+    this.assert(this.#state.leader === this.home.nodeId, "a leadership must end when the metadata names another leader")
+    this.assert(leader.leaderEpoch === this.#state.leaderEpoch, "a leadership must end with its epoch")
+    this.assert(leader.partitionEpoch === this.#state.partitionEpoch, "a leader must use the newest in-sync set")
+  }
+
+  /** An `invariant` whose message has the partition's state. It builds the text only for a violation. */
+  assert(holds: boolean, meaning: string): void {
+    if (holds) return
+    const { leader, leaderEpoch, partitionEpoch, isr } = this.#state
+    const role = `leader ${leader} in epoch ${leaderEpoch}, partition epoch ${partitionEpoch}, in sync [${isr}]`
+    const offsets = `high watermark ${this.highWatermark}, safe ${this.locallySafeOffset}, end ${this.#log.logEndOffset}`
+    invariant(holds, `${meaning} (${this.name}: ${role}, ${offsets})`)
   }
 
   get name(): string {
@@ -130,7 +153,7 @@ export class Partition implements LogListener {
 
   /** The replica has moved to another log directory. The new log has the same records. */
   replaceLog(log: Log): void {
-    invariant(log.logEndOffset >= this.highWatermark, "a moved log must have all committed records")
+    this.assert(log.logEndOffset >= this.highWatermark, "a moved log must have all committed records")
     // The high watermark may have moved while the new directory stored its checkpoints.
     log.updateHighWatermark(Math.max(log.highWatermark, this.highWatermark))
     this.#log.listener = silentListener
@@ -248,6 +271,7 @@ export class Partition implements LogListener {
         this.offsets.acknowledged.failed(0, Errors.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
       this.followersChanged()
     }
+    this.#check()
   }
 
   /**
@@ -263,7 +287,7 @@ export class Partition implements LogListener {
       this.home.leadershipRefused(this)
       return
     }
-    invariant(this.#leader === undefined, "a leadership must end before the next one begins")
+    this.assert(this.#leader === undefined, "a leadership must end before the next one begins")
     const { nodeId } = this.home
     const minInsyncReplicas = (): number => this.#log.config.minInsyncReplicas
     this.#leader = new LeaderState(nodeId, this.#state, this.#log.logEndOffset, this.home.nowMs(), minInsyncReplicas)
@@ -500,6 +524,7 @@ export class Partition implements LogListener {
     } finally {
       this.#truncating--
       if (this.#truncating === 0 && this.#leader === undefined) this.#maybeBecomeLeader()
+      this.#check()
       this.offsets.readers.changed()
     }
     return true
@@ -560,6 +585,7 @@ export class Partition implements LogListener {
     if (fetch !== undefined) {
       // A follower's position counts only for this leader and epoch, and only if both logs agree up to it.
       leader.onFetch(follower, fetch, this.#log.writtenOffset, this.home.nowMs())
+      this.assert(follower.safeOffset <= this.#log.logEndOffset, "a follower must not count for records beyond the log")
       this.followersChanged()
     }
     return readRecords(this, request, "written")
