@@ -7,7 +7,6 @@
  * asynchronous work are events too. Invariant: everything that depends on a vote, an epoch or a log position is sent
  * only after this vote, epoch or position is on the disk (R6). Source: KIP-595, KIP-853, KIP-996; Raft §5.2-5.4.
  */
-import { invariant } from "../../core/base/assert.js"
 import type { BrokerId, Offset } from "../../core/base/ids.js"
 import { type ErrorCode, Errors } from "../../core/protocol/errors.js"
 import type { Effects } from "./effects.js"
@@ -112,8 +111,9 @@ export class RaftCore {
     this.#node.patienceMs = ms
   }
 
-  /** Returns the new decisions once. Undefined: there are none. */
+  /** Returns the new decisions once. Undefined: there are none. This follows each event, so it checks the state. */
   take(): Effects | undefined {
+    this.#node.check()
     return this.#node.effects.take()
   }
 
@@ -263,8 +263,8 @@ export class RaftCore {
 
   /** `quorum-state` contains this now. The node's own vote counts from now on, and waiting messages may be sent. */
   onPersisted(election: ElectionState, nowMs: number): void {
-    invariant(election.leaderEpoch <= this.#node.epoch, "the stored epoch must not be ahead of the node")
     this.#node.persisted = election
+    this.#node.check()
     const role = this.#node.role
     if (role.kind === "candidate" && !this.#node.mustPersist && !this.#node.halted) {
       role.votes.set(this.#node.self.id, true)
@@ -437,10 +437,9 @@ export class RaftCore {
   /** The snapshot is in place, or `installed` is false and it was given up. */
   onSnapshotDone(installed: boolean, nowMs: number): void {
     this.#node.busy = undefined
-    if (installed) {
-      this.#node.highWatermark = Math.max(this.#node.highWatermark, this.#node.log.logStartOffset)
-      this.#node.knownCommitted = Math.max(this.#node.knownCommitted, this.#node.highWatermark)
-    } else this.#node.fetch.failed("refused by the node", nowMs)
+    const { logStartOffset } = this.#node.log
+    if (!installed) this.#node.fetch.failed("refused by the node", nowMs)
+    else if (logStartOffset > this.#node.highWatermark) this.#node.commitTo(logStartOffset)
     this.#advance(nowMs)
   }
 

@@ -128,6 +128,10 @@ export class Leading {
     const trouble = role.state.processes.fetched(request.replica, request.processId ?? zeroUuid, request.fetchOffset)
     if (trouble !== undefined) this.node.effects.now.troubles.push(trouble)
     if (checked.comparison.kind === "valid") {
+      invariant(
+        request.fetchOffset <= this.node.log.logEndOffset,
+        "a replica must not count for records beyond the log",
+      )
       role.state.fetched(request.replica, request.fetchOffset, this.node.log.logEndOffset, this.node.voters, nowMs)
       this.lookAtDisk(nowMs)
       this.node.moveHighWatermark()

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { InvariantError } from "../../core/base/assert.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { fetch } from "../../core/protocol/messages/fetch.js"
 import { metadataTopicId } from "./raft-log.js"
@@ -66,3 +67,12 @@ for (const voters of [1, 3])
       await quorum.until("the commit", () => leader.committedOffset >= endOffset)
     })
   })
+
+test("a snapshot of records that are not committed stops the node", async () => {
+  await inQuorumWorld({ voters: 1 }, async (quorum) => {
+    await quorum.start()
+    const leader = await quorum.elected()
+    const endOffset = leader.append(quorum.nextValue())!
+    await assert.rejects(leader.log!.snapshot([], { endOffset, epoch: leader.log!.epoch }), InvariantError)
+  })
+})

@@ -4,6 +4,7 @@
  * Messages that depend on a vote are sent only after the vote is on the disk. The owner gets appends, truncations and
  * commits in the order of the log. Record values are plain bytes here.
  */
+import { invariant } from "../../core/base/assert.js"
 import type { BrokerId, Offset, Uuid } from "../../core/base/ids.js"
 import type { Env } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"
@@ -471,6 +472,7 @@ export class MetadataLog {
    * Errors: DiskError; the log is unchanged then.
    */
   async snapshot(values: Iterable<Buffer>, id: SnapshotId): Promise<void> {
+    invariant(id.endOffset <= this.#core.highWatermark, "a snapshot must have only committed records")
     if (this.#core.isBusy) return
     const { voters, leaderState } = this.#core
     const isAlone = voters.isOnly(selfOf(this.options)) && leaderState?.observers(voters, this.#nowMs).length === 0

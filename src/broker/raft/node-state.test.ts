@@ -1,5 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
+import { InvariantError } from "../../core/base/assert.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { noElection } from "./election-state.js"
 import { MemoryLog } from "./fixtures/memory-log.js"
@@ -64,4 +65,22 @@ test("a follower does not read a snapshot of a later epoch than its leader's", (
   const comparison = { kind: "snapshot", id: { epoch: 5, endOffset: 10 } } as const
   core.onFetchAnswer(request, { errorCode: Errors.NONE, leaderId: 2, epoch: 4, highWatermark: 10, comparison }, 0)
   assert.equal(core.take()?.fetchSnapshot, undefined)
+})
+
+test("a leader whose log has a later epoch stops the node before its decisions are carried out", () => {
+  const log = MemoryLog.of(1)
+  const core = leaderOf(log)
+  log.append({ epoch: 9, value: "planted" })
+  assert.throws(() => core.take(), { name: "InvariantError", message: /later epoch \(leader in epoch 2, .*epoch 9\)/ })
+})
+
+test("a stored vote that is ahead of the node, or behind a leader, stops the node", () => {
+  for (const leaderEpoch of [0, 9])
+    assert.throws(() => leaderOf().onPersisted({ ...noElection, leaderEpoch }, 1000), InvariantError)
+})
+
+test("a leader that commits records which are not on its disk stops the node", () => {
+  const core = leaderOf()
+  core.leaderState!.majorityOffset = () => 1
+  assert.throws(() => core.onFlushed(1000), InvariantError)
 })

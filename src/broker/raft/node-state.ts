@@ -58,7 +58,7 @@ export class NodeState {
   /** The current content of `quorum-state`. */
   persisted: ElectionState
   role: Role = { kind: "unattached", deadlineMs: Number.POSITIVE_INFINITY }
-  highWatermark: Offset
+  #highWatermark: Offset
   /** The high watermark that the leader reported. It may be higher than the end of this log. */
   leaderHighWatermark: Offset = -1
   /**
@@ -90,8 +90,48 @@ export class NodeState {
     this.persisted = election
     this.#election = election
     // A snapshot has committed records only.
-    this.highWatermark = Math.max(log.logStartOffset, log.latestSnapshot?.endOffset ?? 0)
+    this.#highWatermark = Math.max(log.logStartOffset, log.latestSnapshot?.endOffset ?? 0)
     this.knownCommitted = Math.max(this.highWatermark, committedOffset)
+  }
+
+  /**
+   * Checks the order of the epochs and offsets, and that the role fits the vote. The high watermark may be beyond the
+   * log's end: the newest snapshot may be damaged, or a leader may have named an offset inside a batch.
+   */
+  check(): void {
+    const { role, self, epoch } = this
+    const { leaderId, votedId } = this.#election
+    this.#assert(this.#highWatermark <= this.knownCommitted, "committed records must be known as committed")
+    this.#assert(this.persisted.leaderEpoch <= epoch, "the stored epoch must not be ahead of the node")
+    if (role.kind === "follower")
+      this.#assert(leaderId !== -1 && leaderId !== self.id, "a follower must follow another node")
+    if (role.kind === "candidate" || role.kind === "leader")
+      this.#assert(votedId === self.id, "a candidate or leader must have voted for itself")
+    if (role.kind !== "leader") return
+    this.#assert(leaderId === self.id && !this.mustPersist, "a leader must have won its epoch with a stored vote")
+    this.#assert(this.log.lastEpoch <= epoch, "a leader must not append after records of a later epoch")
+  }
+
+  /** An `invariant` whose message has the state. It builds the text only for a violation. */
+  #assert(holds: boolean, meaning: string): void {
+    if (holds) return
+    const { log, role, epoch, election, persisted } = this
+    const vote = `${role.kind} in epoch ${epoch}, stored ${persisted.leaderEpoch}, leader ${election.leaderId}, vote ${election.votedId}`
+    const offsets = `high watermark ${this.#highWatermark}, flushed ${log.flushedOffset}, end ${log.logEndOffset} in epoch ${log.lastEpoch}`
+    invariant(holds, `${meaning} (${vote}, ${offsets})`)
+  }
+
+  get highWatermark(): Offset {
+    return this.#highWatermark
+  }
+
+  /** The records below `offset` are committed. They are in this node's file or in its snapshot. */
+  commitTo(offset: Offset): void {
+    const ownOffset = this.role.kind === "leader" ? this.log.flushedOffset : this.log.writtenOffset
+    this.#assert(offset > this.#highWatermark, "the high watermark must never decrease")
+    this.#assert(offset <= ownOffset, "a node must not commit records that it can still lose")
+    this.#highWatermark = offset
+    this.knownCommitted = Math.max(this.knownCommitted, offset)
   }
 
   get election(): ElectionState {
@@ -100,10 +140,10 @@ export class NodeState {
 
   set election(next: ElectionState) {
     const { leaderEpoch, votedId, leaderId } = this.#election
-    invariant(next.leaderEpoch >= leaderEpoch, "an epoch must never decrease")
+    this.#assert(next.leaderEpoch >= leaderEpoch, "an epoch must never decrease")
     if (next.leaderEpoch === leaderEpoch) {
-      invariant(votedId === -1 || next.votedId === votedId, "a node votes once in an epoch")
-      invariant(leaderId === -1 || next.leaderId === -1 || next.leaderId === leaderId, "an epoch has one leader")
+      this.#assert(votedId === -1 || next.votedId === votedId, "a node votes once in an epoch")
+      this.#assert(leaderId === -1 || next.leaderId === -1 || next.leaderId === leaderId, "an epoch has one leader")
     }
     this.#election = next
   }
@@ -148,7 +188,6 @@ export class NodeState {
   }
 
   becomeFollower(epoch: number, leaderId: BrokerId, nowMs: number): void {
-    invariant(leaderId !== this.self.id, "a node must not follow itself")
     this.#newEpoch(epoch, leaderId)
     this.olderEpochSinceMs = undefined
     this.enter({
@@ -198,8 +237,7 @@ export class NodeState {
     } else if (role.kind === "follower" && this.busy === undefined)
       offset = Math.min(this.leaderHighWatermark, this.log.writtenOffset)
     if (offset <= this.highWatermark) return
-    this.highWatermark = offset
-    this.knownCommitted = Math.max(this.knownCommitted, offset)
+    this.commitTo(offset)
     this.effects.now.highWatermark = offset
   }
 
