@@ -131,6 +131,10 @@ export class LeaderState {
     return this.#state.leaderEpoch
   }
 
+  get partitionEpoch(): number {
+    return this.#state.partitionEpoch
+  }
+
   get followers(): readonly Follower[] {
     return this.#followers
   }
@@ -156,7 +160,7 @@ export class LeaderState {
     const { replicas, isr } = this.#state
     if (replicas.length === this.#followers.length + 1 && this.#followers.every((f) => replicas.includes(f.brokerId)))
       return
-    this.#followers = replicas
+    this.#followers = [...new Set(replicas)]
       .filter((brokerId) => brokerId !== this.nodeId)
       .map(
         (brokerId) =>
@@ -228,6 +232,13 @@ export class LeaderState {
     for (const follower of this.#followers)
       if (follower.safeOffset < offset && this.waitsFor(follower, logEndOffset, brokers)) offset = follower.safeOffset
     return offset
+  }
+
+  /** Whether all followers of the current and the proposed in-sync set have reported at least this position. */
+  isOnAllInSync(offset: Offset): boolean {
+    for (const { brokerId, safeOffset } of this.#followers)
+      if (safeOffset < offset && (this.isInSync(brokerId) || this.#proposed?.includes(brokerId) === true)) return false
+    return true
   }
 
   /** Whether commits wait for the follower, because it is in sync or about to join. */
@@ -327,9 +338,7 @@ export class LeaderState {
   isrWithEpochs(isr: readonly BrokerId[], ownEpoch: BrokerEpoch): { brokerId: BrokerId; brokerEpoch: BrokerEpoch }[] {
     return isr.map((brokerId) => {
       if (brokerId === this.nodeId) return { brokerId, brokerEpoch: ownEpoch }
-      const follower = this.follower(brokerId)
-      invariant(follower !== undefined, "every in-sync broker must have a replica")
-      return { brokerId, brokerEpoch: follower.brokerEpoch }
+      return { brokerId, brokerEpoch: this.follower(brokerId)?.brokerEpoch ?? -1 }
     })
   }
 

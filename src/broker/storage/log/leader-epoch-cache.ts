@@ -5,6 +5,8 @@
  * only keeps them in memory; the log writes them to `leader-epoch-checkpoint`. Source: KIP-101, KIP-279; Kafka's
  * LeaderEpochFileCache.
  */
+import { invariant } from "../../../core/base/assert.js"
+
 export interface EpochEntry {
   readonly epoch: number
   readonly startOffset: number
@@ -23,9 +25,10 @@ export class LeaderEpochCache {
   /** The entries have changed since the file was written. The log resets this when it writes the file. */
   dirty = false
 
+  /** `entries` may come from a file or a peer. One that contradicts a later one is dropped. */
   constructor(entries: readonly EpochEntry[] = []) {
     this.#entries = []
-    for (const { epoch, startOffset } of entries) this.assign(epoch, startOffset)
+    for (const { epoch, startOffset } of entries) this.assign(epoch, Math.max(0, startOffset))
     this.dirty = false
   }
 
@@ -35,6 +38,20 @@ export class LeaderEpochCache {
 
   get latestEpoch(): number {
     return this.#entries.at(-1)?.epoch ?? -1
+  }
+
+  /** Where the latest epoch begins. -1: there is none. */
+  get latestStartOffset(): number {
+    return this.#entries.at(-1)?.startOffset ?? -1
+  }
+
+  /** Checks the order of the entry in this slot and the one before it. */
+  #check(slot: number): void {
+    if (slot < 1 || slot >= this.#entries.length) return
+    const before = this.#entries[slot - 1]!
+    const entry = this.#entries[slot]!
+    invariant(before.epoch < entry.epoch, "the leader epochs of a log must increase")
+    invariant(before.startOffset < entry.startOffset, "a later leader epoch must begin at a later offset")
   }
 
   /**
@@ -52,6 +69,7 @@ export class LeaderEpochCache {
     }
     this.#entries.push({ epoch, startOffset })
     this.dirty = true
+    this.#check(this.#entries.length - 1)
   }
 
   /** The leader epoch of the record at `offset`. -1: unknown. */
@@ -98,6 +116,7 @@ export class LeaderEpochCache {
     }
     this.#entries = [{ epoch: holder.epoch, startOffset }, ...this.#entries.slice(floor + 1)]
     this.dirty = true
+    this.#check(1)
   }
 
   clear(): void {
@@ -109,5 +128,6 @@ export class LeaderEpochCache {
   restore(entries: readonly EpochEntry[]): void {
     this.#entries = [...entries]
     this.dirty = true
+    for (let slot = 1; slot < entries.length; slot++) this.#check(slot)
   }
 }

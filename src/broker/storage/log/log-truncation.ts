@@ -10,6 +10,7 @@ import { batchLastOffset } from "../../../core/protocol/batch-header.js"
 import type { LogDamage } from "../damage/log-damage.js"
 import type { Damage } from "../damage/segment-checks.js"
 import { checkDeletion, type Reason } from "../deletion/deletion-reasons.js"
+import { LeaderEpochCache } from "./leader-epoch-cache.js"
 import type { LogCommon } from "./log-common.js"
 import type { LogMemory } from "./log-memory.js"
 import type { LogWriter } from "./log-writer.js"
@@ -101,6 +102,7 @@ export class LogTruncation {
       this.#common.truncatedTo(endOffset)
       this.#memory.dropFrom(endOffset)
       this.#common.epochs.truncateFromEnd(endOffset)
+      this.#common.checkEnd()
       await this.#common.untilDone(() => this.#seals.persistEpochs())
       await this.#reloadProducers(await this.#removeSnapshotsAbove(endOffset))
       // After a crash, the former start would hide the records that are written below it.
@@ -157,10 +159,12 @@ export class LogTruncation {
 
   /** Removes all local records and continues after those that are in the object store. */
   async restartAfterRemote(
-    { logStartOffset, offset, epochs, producers }: LocalStartState,
+    { logStartOffset, offset, epochs: received, producers }: LocalStartState,
     reason: Reason,
   ): Promise<void> {
     checkDeletion(reason, "local", this.#common, offset)
+    // The epochs come from a peer or from the object store, so they may be in any order.
+    const epochs = new LeaderEpochCache(received.filter(({ startOffset }) => startOffset < offset)).entries
     const common = this.#common
     const { disk, clock } = common.home.env
     await this.#writer.exclusively(async () => {
@@ -175,6 +179,7 @@ export class LogTruncation {
       common.remoteBelow = offset
       common.restartedAt(offset, logStartOffset)
       common.epochs.restore(epochs)
+      common.checkEnd()
       await this.#reloadProducers([offset])
       await this.#deletion.removeSegments(going, "in order")
       await this.#common.untilDone(() => this.#seals.persistEpochs())
@@ -203,6 +208,7 @@ export class LogTruncation {
     common.restartedAt(offset)
     common.producers.clear()
     common.epochs.clear()
+    common.checkEnd()
     await this.#common.untilDone(() => this.#seals.persistEpochs())
     await this.#common.untilDone(() => this.#deletion.ensureActiveFile())
     await this.#common.untilDone(() => common.home.checkpoint())
