@@ -53,6 +53,14 @@ export interface BatchesOptions extends AcrossPartitions {
   readonly signal?: AbortSignal
 }
 
+/** Records of one partition, at least one. Its position is after them. */
+export interface Taken {
+  readonly position: Position
+  /** The offset of the position before. Offsets without records may lie between it and the first record. */
+  readonly fromOffset: number
+  readonly records: readonly ConsumerRecord[]
+}
+
 /** Default of `max`. */
 export const batchRecordsMax = 500
 
@@ -162,6 +170,14 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     return this.#wake !== undefined
   }
 
+  /** Resolves at the next `wakeUp`. Errors: ConfigError if another call is waiting. */
+  protected woken(): Promise<void> {
+    if (this.#wake !== undefined) throw anotherPoll()
+    return new Promise<void>((resolve) => {
+      this.#wake = resolve
+    })
+  }
+
   protected wakeUp(): void {
     const wake = this.#wake
     this.#wake = undefined
@@ -177,11 +193,11 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   /** Called when the program asks for more records, which means that it has processed the previous ones. */
   protected abstract asked(): void
   /**
-   * Called with records of one partition before they are returned to the program. `fromOffset`: where they start. The
-   * list is empty if only offsets without records were skipped.
+   * Called with records of one partition before a poll returns them. `fromOffset`: where they start. The list
+   * is empty if only offsets without records were skipped.
    */
   protected abstract handedOut(position: Position, fromOffset: number, records: readonly ConsumerRecord[]): void
-  /** Called when the program asks for records and there are none. */
+  /** Called when a poll finds no records. */
   protected abstract waitsForRecords(): void
   /** See `FetcherEvents`. */
   protected abstract recreated(topic: string): void
@@ -198,10 +214,10 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   /** See `FetcherEvents`. */
   protected closedBatch(_position: Position): void {}
 
-  /** The program gets this number of records of the partition, or across partitions. */
+  /** A poll returns this number of records of the partition, or across partitions. */
   protected batchBegins(_position: Position | undefined, _records: number): void {}
 
-  /** A further limit for a batch of this partition, or across partitions. */
+  /** A further limit for a poll of this partition, or across partitions. */
   protected recordsMax(_position: Position | undefined, _nowMs: number): number {
     return Number.POSITIVE_INFINITY
   }
@@ -229,7 +245,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     this.#isTypedPoll = typedTopics.size > 0
     try {
       for (;;) {
-        const taken = this.take(given)
+        const taken = this.nextBatch(given)
         const records = await (tracing?.look() ? tracing.poll(this.groupId, taken, (record) => record) : taken)
         if (records.length === 0 || !this.#isTypedPoll) return records as R[]
         const result = this.#handOutDecoded(await decodeParts(typedTopics, records))
@@ -272,7 +288,8 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     return result
   }
 
-  protected async take(options: Polling): Promise<ConsumerRecord[]> {
+  /** Waits for the records of a poll. */
+  protected async nextBatch(options: Polling): Promise<ConsumerRecord[]> {
     const { max = batchRecordsMax, timeoutMs, signal, acrossWaitMs } = options
     if (!this.#isClosed) this.#lastError = undefined
     let isOver = signal?.aborted === true
@@ -293,15 +310,12 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
         const wanted = isAcross ? Math.min(max, this.recordsMax(undefined, nowMs)) : max
         const waits = wait?.holds(this.#failure === undefined && this.fetcher.hasFewerThan(wanted)) === true
         if (waits) this.fetcher.stir()
-        const records = waits ? [] : this.#takeOut(wanted, isAcross, nowMs)
+        const records = waits ? [] : this.#takeBatch(wanted, isAcross, nowMs)
         if (records.length > 0) return records
         this.waitsForRecords()
         this.#transactionWait?.look()
         if (isOver || this.isAtEnd) return records
-        if (this.#wake !== undefined) throw anotherPoll()
-        await new Promise<void>((resolve) => {
-          this.#wake = resolve
-        })
+        await this.woken()
       }
     } finally {
       timer?.cancel()
@@ -310,52 +324,88 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     }
   }
 
-  #takeOut(wanted: number, isAcross: boolean, nowMs: number): ConsumerRecord[] {
+  #takeBatch(wanted: number, isAcross: boolean, nowMs: number): ConsumerRecord[] {
     const records: ConsumerRecord[] = []
     if (this.#isClosed) throw new ClosedError("the consumer")
-    const { bufferBytes } = this.fetcherOptions
-    let bytes = 0
-    let takesMore = isAcross
-    while (records.length === 0 || (takesMore && records.length < wanted && bytes < bufferBytes)) {
+    let bytesLeft = this.fetcherOptions.bufferBytes
+    while (records.length === 0 || (isAcross && records.length < wanted && bytesLeft > 0)) {
       const position = this.fetcher.ready(nowMs)
       if (position === undefined) break
       const fromOffset = position.offset
       const before = records.length
       const max = isAcross ? wanted : Math.min(wanted, this.recordsMax(position, nowMs))
-      try {
-        // Decompressed records may be much larger than the fetched bytes.
-        while (records.length < max && bytes < bufferBytes) {
-          const record = position.next()
-          if (record === undefined) break
-          records.push(record)
-          bytes += contentBytesOf(record)
-        }
-      } catch (error) {
-        // The records before the error are returned first. The next call throws the same error.
-        if (records.length === 0) throw error
-        this.fetcher.putFirst(position)
-        takesMore = false
-      }
+      bytesLeft = this.#readInto(records, position, max, bytesLeft)
       const part = isAcross ? records.slice(before) : records
       if (this.#isTypedPoll && part.length > 0) position.decodingFrom = fromOffset
-      this.fetcher.took(part.length)
-      this.turn.handOut()
       this.batchBegins(isAcross ? undefined : position, records.length)
       this.handedOut(position, fromOffset, part)
-      if (this.#observed.hasSubscribers && part.length > 0) this.#observe(position, part)
-      if (!position.hasBuffered || position.bufferedBytes < this.fetcherOptions.partitionMaxBytes / 2)
-        this.fetcher.stir()
+      if (part.length > 0) this.publishBatch(position, part)
     }
-    // Records that were read before the error are returned first.
-    if (records.length === 0 && this.#failure !== undefined) {
-      const failure = this.#failure
-      this.#failure = undefined
-      throw failure
-    }
+    if (records.length === 0) this.#throwFailure()
     return records
   }
 
-  #observe({ topic, partition, lag }: Position, records: readonly ConsumerRecord[]): void {
+  /**
+   * Returns the next records of one partition for a run, at most `maxOf` it. Undefined: there are none before `woken`
+   * resolves. Errors: those of `poll`.
+   *
+   * It does not wait and calls no hook of a poll. The caller must account for the records before its next `await`,
+   * because a commit treats all others before the position as processed.
+   */
+  protected take(maxOf: (position: Position) => number, nowMs: number): Taken | undefined {
+    if (this.#isClosed) throw new ClosedError("the consumer")
+    this.#lastError = undefined
+    const records: ConsumerRecord[] = []
+    for (;;) {
+      const position = this.fetcher.ready(nowMs)
+      if (position === undefined) break
+      const fromOffset = position.offset
+      this.#readInto(records, position, Math.min(batchRecordsMax, maxOf(position)), this.fetcherOptions.bufferBytes)
+      if (records.length > 0) return { position, fromOffset, records }
+    }
+    this.#throwFailure()
+    this.#transactionWait?.look()
+    return undefined
+  }
+
+  /**
+   * Adds records of the partition until the list has `max`, or they fill `bytesMax`. Returns the bytes that are left,
+   * or 0 if the next record cannot be read.
+   */
+  #readInto(records: ConsumerRecord[], position: Position, max: number, bytesMax: number): number {
+    const before = records.length
+    let bytesLeft = bytesMax
+    try {
+      // Decompressed records may be much larger than the fetched bytes.
+      while (records.length < max && bytesLeft > 0) {
+        const record = position.next()
+        if (record === undefined) break
+        records.push(record)
+        bytesLeft -= contentBytesOf(record)
+      }
+    } catch (error) {
+      // The records before the error are returned first. The next call throws the same error.
+      if (records.length === 0) throw error
+      this.fetcher.putFirst(position)
+      bytesLeft = 0
+    }
+    this.fetcher.took(records.length - before)
+    this.turn.handOut()
+    if (!position.hasBuffered || position.bufferedBytes < this.fetcherOptions.partitionMaxBytes / 2) this.fetcher.stir()
+    return bytesLeft
+  }
+
+  /** Throws the error of `fail` once. Call it only without records, because those that were read before come first. */
+  #throwFailure(): void {
+    const failure = this.#failure
+    this.#failure = undefined
+    if (failure !== undefined) throw failure
+  }
+
+  /** Tells the subscribers of the client's events that the program gets these records. */
+  protected publishBatch(position: Position, records: readonly ConsumerRecord[]): void {
+    if (!this.#observed.hasSubscribers) return
+    const { topic, partition, lag } = position
     const { groupId } = this
     this.#observed.publish({ topic, partition, offset: records[0]!.offset, records: records.length, lag, groupId })
   }

@@ -88,19 +88,15 @@ export class Activity {
     if (this.hasMissed) this.progressed()
   }
 
-  /** `position` is undefined for a batch across partitions. */
+  /** A poll returns records. `position` is undefined for a batch across partitions. */
   handedOut(position: Position | undefined, records: number): void {
-    if (this.processed.work === undefined) {
-      this.#batchLimit.handedOut(records)
-      this.sizes?.began(position, records, this.env.clock.monotonicMs())
-    }
+    this.#batchLimit.handedOut(records)
+    this.sizes?.began(position, records, this.env.clock.monotonicMs())
     this.stuck.watch()
   }
 
-  /** The largest number of records of this partition that the program gets at a time. */
+  /** The largest number of records of this partition that a poll returns. */
   recordsMax(position: Position | undefined, nowMs: number): number {
-    const { work } = this.processed
-    if (work !== undefined) return work.wantedOf(position!)
     return Math.min(this.#batchLimit.recordsMax(nowMs), this.sizes?.of(position) ?? Number.POSITIVE_INFINITY)
   }
 

@@ -295,13 +295,14 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   }
 
   protected override handedOut(position: Position, fromOffset: number, records: readonly ConsumerRecord[]): void {
-    this.#processed.handedOut(position, fromOffset, records)
-    if (records.length > 0) this.#commits.busy()
-    else if (position.offset > fromOffset) this.onSkipped?.(position, BigInt(fromOffset))
+    if (records.length > 0) {
+      this.#processed.polled(position, fromOffset)
+      this.#commits.busy()
+    } else if (position.offset > fromOffset) this.onSkipped?.(position, BigInt(fromOffset))
   }
 
   protected override waitsForRecords(): void {
-    if (this.#processed.work?.hasRunning !== true) this.#commits.idle()
+    this.#commits.idle()
   }
 
   /** The membership gives the partitions up, so listeners, handlers and transactions see a usual rebalance. */
@@ -322,13 +323,17 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     return this.activity.recordsMax(position, nowMs)
   }
 
-  protected override async take(options: Polling): Promise<ConsumerRecord[]> {
-    if (this.#refusal !== undefined && !this.isClosed) throw this.#refusal
+  protected override async nextBatch(options: Polling): Promise<ConsumerRecord[]> {
+    this.#throwIfRefused()
     try {
-      return await super.take(options)
+      return await super.nextBatch(options)
     } finally {
       this.activity.restart()
     }
+  }
+
+  #throwIfRefused(): void {
+    if (this.#refusal !== undefined && !this.isClosed) throw this.#refusal
   }
 
   protected override pauseChanged(position: Position): void {
@@ -441,7 +446,10 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       admin: this.admin,
       memberId: () => this.memberId,
       seek: (topic, partition, to) => this.seek(topic, partition, to),
-      take: (signal) => this.take({ signal }),
+      throwIfRefused: () => this.#throwIfRefused(),
+      take: (maxOf, nowMs) => this.take(maxOf, nowMs),
+      publishBatch: (position, records) => this.publishBatch(position, records),
+      woken: () => this.woken(),
       isAtEnd: () => this.isAtEnd,
       wakeUp: () => this.wakeUp(),
     }

@@ -6,7 +6,6 @@
 import type { Env } from "../../../core/env/env.js"
 import { within } from "../../../core/env/waiting.js"
 import type { FinishedRecords, OffsetRange, Position } from "../position.js"
-import type { ConsumerRecord } from "../record.js"
 import type { TopicPartition } from "../record-reader.js"
 import type { TopicLife } from "../topic-lives.js"
 import { noteIn, withoutNote } from "./commit-notes.js"
@@ -46,7 +45,7 @@ export class Processed {
   /** The partitions that have a `pendingFrom`. */
   #pending: Position[] = []
   readonly #waiting = new Set<() => void>()
-  /** The handlers of the current `run`. */
+  /** The current `run`, which knows its unfinished records. `ConsumerRun` adds them. */
   work: RecordWork | undefined
   /** Records count as processed when the transaction that contains their results is committed. */
   isTransactional = false
@@ -106,16 +105,18 @@ export class Processed {
     this.#assigned.clear()
   }
 
-  handedOut(position: Position, fromOffset: number, records: readonly ConsumerRecord[]): void {
-    if (records.length === 0) return
+  /** The records from this offset up to the position go to the program. */
+  taken(position: Position, fromOffset: number): void {
     this.#former.handedOut(position)
     const assigned = this.of(position.topic, position.partition)
     if (assigned !== undefined) assigned.uncommittedFrom ??= Math.max(0, fromOffset)
-    if (this.work !== undefined) this.work.add(position, records)
-    else {
-      if (position.pendingFrom === undefined) this.#pending.push(position)
-      position.pendingFrom = Math.max(0, fromOffset)
-    }
+  }
+
+  /** Like `taken`, for the records of a poll. They are unprocessed until `processed` is called. */
+  polled(position: Position, fromOffset: number): void {
+    this.taken(position, fromOffset)
+    if (position.pendingFrom === undefined) this.#pending.push(position)
+    position.pendingFrom = Math.max(0, fromOffset)
   }
 
   /** The position has been reset. Undefined: the next member can continue at the committed offset. */

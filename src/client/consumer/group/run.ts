@@ -1,4 +1,7 @@
-/** One `run` of a consumer: takes records while there is room for them, and ends with a commit of the finished ones. */
+/**
+ * One `run` of a consumer: takes records while there is room for them, passes them to `RecordWork`, and ends with a
+ * commit of the finished ones.
+ */
 import type { Env } from "../../../core/env/env.js"
 import { deferred } from "../../../core/env/waiting.js"
 import { ClosedError, UnreadableError } from "../../errors.js"
@@ -7,6 +10,9 @@ import { Handlers, type HandlersOptions, stopMsDefault } from "../../handlers/ha
 import type { Producer } from "../../producer/producer.js"
 import type { LoopTurn } from "../../progress/loop-turn.js"
 import type { Fetcher } from "../fetcher.js"
+import type { Position } from "../position.js"
+import type { ConsumerRecord } from "../record.js"
+import type { Taken } from "../record-reader.js"
 import type { Activity } from "./activity.js"
 import type { Commits } from "./commits.js"
 import { FailedRecords } from "./failed-records.js"
@@ -24,10 +30,16 @@ export interface RunParts extends PartitionsHost {
   readonly maxPollIntervalMs: number
   /** Creates the producer for dead letters. */
   producer(): Producer
-  /** Passes the next records to `processed`. Errors: those of `poll`. */
-  take(signal: AbortSignal): Promise<unknown>
+  /** Throws the error with which the group has refused the consumer permanently. */
+  throwIfRefused(): void
+  /** See `RecordReader`. */
+  take(maxOf: (position: Position) => number, nowMs: number): Taken | undefined
+  /** See `RecordReader`. */
+  publishBatch(position: Position, records: readonly ConsumerRecord[]): void
+  /** Resolves when `take` must look for records again. */
+  woken(): Promise<void>
   isAtEnd(): boolean
-  /** `take` must look for records again. */
+  /** Resolves `woken`. */
   wakeUp(): void
 }
 
@@ -85,6 +97,7 @@ export class ConsumerRun {
   readonly #halt = (): void => {
     this.#work.halt()
     this.#stopping.abort()
+    this.parts.wakeUp()
   }
 
   readonly #settled = (wantsRecords: boolean): void => {
@@ -95,7 +108,7 @@ export class ConsumerRun {
 
   /** Resolves when the run has ended, with or without a `failure`. */
   async run(): Promise<void> {
-    const { processed, commits, maxPollIntervalMs } = this.parts
+    const { processed, commits, activity, maxPollIntervalMs } = this.parts
     const { signal, stopMs } = this.options
     const work = this.#work
     if (signal?.aborted === true) this.#halt()
@@ -107,6 +120,7 @@ export class ConsumerRun {
     } catch (error) {
       this.#failure = { error }
     }
+    activity.restart()
     signal?.removeEventListener("abort", this.#halt)
     this.#halt()
     if (stopMs === undefined) work.abort()
@@ -121,14 +135,14 @@ export class ConsumerRun {
   }
 
   async #takeRecords(): Promise<void> {
-    const { take, isAtEnd } = this.parts
+    const { isAtEnd } = this.parts
     const { signal } = this.#stopping
     const work = this.#work
     while (!signal.aborted) {
       await work.room()
       if (signal.aborted) return
       try {
-        await take(signal)
+        await this.#passOnNext()
         if (!isAtEnd()) continue
         await work.finished()
         if (!signal.aborted) await this.#ofCalls.partitions.watcher?.look()
@@ -142,6 +156,36 @@ export class ConsumerRun {
         throw error
       }
     }
+  }
+
+  /** Waits for the next records and passes them on. Resolves without any if the run stops or is at its end. */
+  async #passOnNext(): Promise<void> {
+    const { env, calling, commits, throwIfRefused, take, isAtEnd, woken } = this.parts
+    throwIfRefused()
+    for (;;) {
+      const nowMs = env.clock.monotonicMs()
+      const pause = calling.turn.pause(nowMs)
+      if (pause !== undefined) await pause
+      // No `await` may come between these two lines. A commit would include the records, and a seek or a rebalance
+      // would not drop them.
+      const taken = take(this.#wantedOf, nowMs)
+      if (taken !== undefined) return this.#passOn(taken)
+      if (!this.#work.hasRunning) commits.idle()
+      if (this.isStopping || isAtEnd()) return
+      await woken()
+    }
+  }
+
+  readonly #wantedOf = (position: Position): number => this.#work.wantedOf(position)
+
+  #passOn({ position, fromOffset, records }: Taken): void {
+    const { activity, processed, commits, publishBatch } = this.parts
+    activity.stuck.watch()
+    processed.taken(position, fromOffset)
+    this.#work.add(position, records)
+    commits.busy()
+    // A subscriber may commit or seek, so it comes after the work has the records.
+    publishBatch(position, records)
   }
 
   /** Moves the positions back to the first unfinished record of each partition. */
