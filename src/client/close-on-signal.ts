@@ -4,8 +4,7 @@ import { ConfigError } from "./errors.js"
 import { stopMsDefault } from "./handlers/handlers.js"
 import { type Duration, optionMs } from "./options/duration.js"
 import { limitOption } from "./options/options.js"
-import { refuseUnknownOptions } from "./options/unknown-options.js"
-import { optionNames } from "./options/option-names.js"
+import { type OptionNames, refuseUnknownOptions } from "./options/unknown-options.js"
 
 export interface CloseOnSignalOptions {
   /**
@@ -14,6 +13,8 @@ export interface CloseOnSignalOptions {
    */
   readonly stopTimeout?: Duration | undefined
 }
+
+const closeOnSignalOptionNames: OptionNames<CloseOnSignalOptions> = { stopTimeout: true }
 
 /** `closeOnSignal(...parts)` with options. Errors: ConfigError. */
 export function closeOnSignal(options: CloseOnSignalOptions, ...parts: readonly Closable[]): void
@@ -31,7 +32,7 @@ export function closeOnSignal(...given: readonly (CloseOnSignalOptions | Closabl
   if (given.slice(1).some(isOptions))
     throw new ConfigError("closeOnSignal: give the options before the parts. A part is a function, or has close()")
   const options = given.find(isOptions) ?? {}
-  refuseUnknownOptions("closeOnSignal", options, optionNames.closeOnSignal)
+  refuseUnknownOptions("closeOnSignal", options, closeOnSignalOptionNames)
   const stopMs = optionMs("stopTimeout", options.stopTimeout ?? stopMsDefault)
   const parts = given.filter((each): each is Closable => !isOptions(each))
   closeOnSignalWithin(limitsOf(limitOption("stopTimeout", stopMs, stopMsDefault, 1)), parts)

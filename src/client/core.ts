@@ -13,7 +13,13 @@ import { Cluster, type ClusterOptions } from "./cluster/cluster.js"
 import { ClosedError, ConfigError } from "./errors.js"
 import { Follower } from "./follow/follower.js"
 import { Followers } from "./follow/followers.js"
-import { type FollowConfig, followedKey, type PositionConfig } from "./follow/options.js"
+import {
+  type FollowConfig,
+  followedKey,
+  followerOptionNames,
+  type PositionConfig,
+  positionOptionNames,
+} from "./follow/options.js"
 import { addedPartitionsMs, followingConfig } from "./follow/consumer-config.js"
 import type { ReaderRole } from "./follow/shared-reader.js"
 import { Closing } from "./handlers/closing.js"
@@ -289,7 +295,7 @@ export class ClientCore implements AsyncDisposable {
    * ConfigError.
    */
   follow<const T extends ReadTopic>(config: FollowConfig<T>): Follower<RecordOf<T>> {
-    refuseUnknownOptions("a follower", config, optionNames.follower)
+    refuseUnknownOptions("a follower", config, followerOptionNames)
     return new Follower(this.#following(), config as FollowConfig)
   }
 
@@ -298,7 +304,7 @@ export class ClientCore implements AsyncDisposable {
    * that these records change. Errors: ConfigError, CodecError, and those of a consumer.
    */
   async position<const T extends ReadTopic>(config: PositionConfig<T>): Promise<string> {
-    refuseUnknownOptions("position", config, optionNames.position)
+    refuseUnknownOptions("position", config, positionOptionNames)
     return this.#following().position(followedKey(config as PositionConfig), config)
   }
 

@@ -14,8 +14,7 @@ import {
 } from "../../core/security/acl.js"
 import { ConfigError } from "../errors.js"
 import { type CallOptions, type ItemOutcome, outcome, type Result, type Routing, results } from "./routing.js"
-import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
+import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 
 export interface Acl {
   /** Such as `User:alice`. `User:*` is everybody. */
@@ -28,6 +27,16 @@ export interface Acl {
   /** The IP address of the client, or `*`. */
   readonly host: string
   readonly permission: "allow" | "deny"
+}
+
+const aclOptionNames: OptionNames<Acl> = {
+  principal: true,
+  operation: true,
+  resourceType: true,
+  resourceName: true,
+  patternType: true,
+  host: true,
+  permission: true,
 }
 
 type Optional<T> = { readonly [Name in keyof T]?: T[Name] | undefined }
@@ -57,7 +66,7 @@ const nameOf = <F extends keyof typeof tables>(field: F, code: number): Acl[F] =
 
 function encodeFilter(filter: AclFilter) {
   // Without a misspelt field, a filter would delete too much.
-  refuseUnknownOptions("a rule or filter of ACLs", filter, optionNames.acl)
+  refuseUnknownOptions("a rule or filter of ACLs", filter, aclOptionNames)
   return {
     resourceTypeFilter: codeOf(filter, "resourceType"),
     resourceNameFilter: filter.resourceName ?? null,
@@ -83,7 +92,7 @@ const decodeAcl = (acl: EncodedAcl): Acl => ({
 })
 
 function withDefaults(given: NewAcl): Acl {
-  refuseUnknownOptions("a rule or filter of ACLs", given, optionNames.acl)
+  refuseUnknownOptions("a rule or filter of ACLs", given, aclOptionNames)
   const { principal, operation, resourceType, patternType = "literal", host = "*", permission = "allow" } = given
   const resourceName = given.resourceName ?? (resourceType === "cluster" ? clusterResource : "")
   const acl = { principal, operation, resourceType, resourceName, patternType, host, permission }

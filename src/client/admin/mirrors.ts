@@ -26,8 +26,20 @@ import type {
   MirrorSummary,
 } from "./mirror-types.js"
 import { accept, type Call, outcome, type Result, type Routing } from "./routing.js"
-import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
+import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
+
+const mirrorSelectionOptionNames: OptionNames<MirrorSelection> = {
+  topics: true,
+  failBack: true,
+  promotion: true,
+  accept: true,
+  onComparison: true,
+  readBytes: true,
+  quietMs: true,
+  timeout: true,
+  signal: true,
+  onWaiting: true,
+}
 
 type Row = MirroredPartition & { readonly topic: string }
 type Synced = ResponseOf<typeof syncMirror>
@@ -82,7 +94,7 @@ export class ExactMirrors implements ComparingMirrors {
   }
 
   async #begin(selection: MirrorSelection = {}): Promise<Call> {
-    refuseUnknownOptions("a call of a mirror", selection, optionNames.mirrorSelection)
+    refuseUnknownOptions("a call of a mirror", selection, mirrorSelectionOptionNames)
     const { timeout, signal } = selection
     if (!(await this.isSupported()))
       throw new BrokerError(Errors.UNSUPPORTED_VERSION, "exact mirrors", "only Ottla's brokers support them")
@@ -155,7 +167,7 @@ export class ExactMirrors implements ComparingMirrors {
   }
 
   async compare(name: string, selection: MirrorSelection = {}): Promise<MirrorComparison> {
-    refuseUnknownOptions("a call of a mirror", selection, optionNames.mirrorSelection)
+    refuseUnknownOptions("a call of a mirror", selection, mirrorSelectionOptionNames)
     const started = selection.failBack ? patternsOf((await this.describe(name)).settings[includedTopics]) : []
     const topics = selection.topics ?? (started.length > 0 ? started : undefined)
     return this.#compare(name, comparisonRequest(purposeOf(selection), { ...selection, topics }), selection)

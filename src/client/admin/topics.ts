@@ -16,8 +16,7 @@ import {
   results,
   type Routing,
 } from "./routing.js"
-import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
+import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 
 export interface NewTopic {
   readonly name: string
@@ -28,6 +27,14 @@ export interface NewTopic {
   /** Brokers of each partition, with the preferred leader first. Replaces `partitions` and `replicationFactor`. */
   readonly assignments?: readonly (readonly number[])[]
   readonly configs?: Readonly<Record<string, string>>
+}
+
+const newTopicOptionNames: OptionNames<NewTopic> = {
+  name: true,
+  partitions: true,
+  replicationFactor: true,
+  assignments: true,
+  configs: true,
 }
 
 /**
@@ -53,6 +60,8 @@ export interface NewPartitions {
   /** Brokers of each new partition. Default: the controller chooses them. */
   readonly assignments?: readonly (readonly number[])[]
 }
+
+const newPartitionsOptionNames: OptionNames<NewPartitions> = { name: true, count: true, assignments: true }
 
 export interface ListedTopic {
   readonly name: string
@@ -107,7 +116,7 @@ export async function createTopics(
   topics: readonly GrowingTopic[],
   { validateOnly = false, ...options }: ValidateOptions = {},
 ): Promise<Result<{ readonly name: string }, CreatedTopic>[]> {
-  for (const topic of topics) refuseUnknownOptions("a new topic", topic, optionNames.newTopic, ignoredFields)
+  for (const topic of topics) refuseUnknownOptions("a new topic", topic, newTopicOptionNames, ignoredFields)
   // If a response is lost, the request is sent again. The id lets the broker return the result of the first attempt
   // instead of an error that the topic exists.
   const requestId = routing.newRequestId()
@@ -183,7 +192,7 @@ export async function createPartitions(
   { validateOnly = false, ...options }: ValidateOptions = {},
 ): Promise<Result<{ readonly name: string }>[]> {
   for (const topic of topics)
-    refuseUnknownOptions("a topic in createPartitions", topic, optionNames.newPartitions, ignoredFields)
+    refuseUnknownOptions("a topic in createPartitions", topic, newPartitionsOptionNames, ignoredFields)
   const outcomes = await routing.each(topics, routing.begin(options, "validateOnly"), async (batch, call) => {
     const answer = await routing.controller(
       createPartitionsApi,

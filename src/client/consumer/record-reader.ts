@@ -22,8 +22,7 @@ import { type Duration, optionMs } from "../options/duration.js"
 import type { ReadTopics } from "../options/read-topics.js"
 import { failed, type Status, stopped } from "../status.js"
 import { type Abortable, onlySignal } from "../abort.js"
-import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
+import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 import { TransactionWait } from "./transaction-wait.js"
 import { checkedTime } from "../options/options.js"
 
@@ -38,6 +37,8 @@ export interface PollOptions {
   readonly signal?: AbortSignal
 }
 
+const pollOptionNames: OptionNames<PollOptions> = { max: true, timeout: true, signal: true }
+
 /** The options of a poll after their check. */
 export interface Polling {
   readonly max?: number | undefined
@@ -51,6 +52,13 @@ export interface BatchesOptions extends AcrossPartitions {
   /** Largest number of records in a batch. Default: 500. */
   readonly max?: number
   readonly signal?: AbortSignal
+}
+
+export const batchesOptionNames: OptionNames<BatchesOptions> = {
+  max: true,
+  acrossPartitions: true,
+  maxWait: true,
+  signal: true,
 }
 
 /** Records of one partition, at least one. Its position is after them. */
@@ -231,7 +239,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
    * this consumer cannot continue; ClosedError.
    */
   async poll(options: PollOptions = {}): Promise<R[]> {
-    refuseUnknownOptions("poll", options, optionNames.poll)
+    refuseUnknownOptions("poll", options, pollOptionNames)
     const { max, timeout, signal } = options
     return this.pollWith({ max, signal, timeoutMs: timeout === undefined ? undefined : optionMs("timeout", timeout) })
   }
@@ -412,7 +420,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
 
   /** Returns the records in batches, by default of one partition. Ends like `records`. Errors: ConfigError. */
   batches(options: BatchesOptions = {}): AsyncGenerator<R[]> {
-    refuseUnknownOptions("batches", options, optionNames.batches)
+    refuseUnknownOptions("batches", options, batchesOptionNames)
     const { max, signal } = options
     return this.#iterate({ max, signal, acrossWaitMs: acrossWaitOf(options) }, (records) => records)
   }

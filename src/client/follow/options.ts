@@ -4,6 +4,7 @@ import { inspect, types } from "node:util"
 import { optionError } from "../errors.js"
 import { nameOfTopic, type ReadTopic, type Sent } from "../options/read-topics.js"
 import type { Topic } from "../typed/topic.js"
+import type { OptionNames } from "../options/unknown-options.js"
 
 export interface PositionConfig<T extends ReadTopic = ReadTopic> {
   /** A name, or a typed topic. */
@@ -12,6 +13,8 @@ export interface PositionConfig<T extends ReadTopic = ReadTopic> {
   readonly key: NonNullable<Sent<T, "key">>
   readonly signal?: AbortSignal | undefined
 }
+
+export const positionOptionNames: OptionNames<PositionConfig> = { topic: true, key: true, signal: true }
 
 export interface FollowConfig<T extends ReadTopic = ReadTopic> extends PositionConfig<T> {
   /**
@@ -22,6 +25,8 @@ export interface FollowConfig<T extends ReadTopic = ReadTopic> extends PositionC
   /** The largest number of records of all keys that are searched for a follower that is behind. Default: 1,000,000. */
   readonly maxGap?: number | undefined
 }
+
+export const followerOptionNames: OptionNames<FollowConfig> = { ...positionOptionNames, from: true, maxGap: true }
 
 export const maxGapDefault = 1_000_000
 

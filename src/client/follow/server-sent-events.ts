@@ -24,8 +24,7 @@ import {
 } from "./events.js"
 import { Follower } from "./follower.js"
 import { PositionError } from "./position-error.js"
-import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
+import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 
 export interface ServerSentEventsOptions<R> {
   /** Returns what the page gets of a record, which is sent as JSON. Default: its value, with bytes as UTF-8 text. */
@@ -33,6 +32,8 @@ export interface ServerSentEventsOptions<R> {
   /** The time after which a quiet stream gets its new position. Default: "15s". */
   readonly heartbeat?: Duration | undefined
 }
+
+const serverSentEventsOptionNames: OptionNames<ServerSentEventsOptions<unknown>> = { data: true, heartbeat: true }
 
 /** The part of a response of `node:http` or `node:http2` that is used. */
 export interface NodeResponse {
@@ -96,7 +97,7 @@ export async function serverSentEvents<R>(
 
 /** Errors: ConfigError. */
 function formsOf<R>(follower: Follower<R>, options: ServerSentEventsOptions<R>): EventForms {
-  refuseUnknownOptions("serverSentEvents", options, optionNames.serverSentEvents)
+  refuseUnknownOptions("serverSentEvents", options, serverSentEventsOptionNames)
   const { data = defaultData, heartbeat = heartbeatMsDefault } = options
   if (typeof data !== "function") throw optionError("data", "it must be a function of the record")
   return {

@@ -1,15 +1,10 @@
-/** Lists the names of the options of the client and of its parts. The compiler compares the lists with the types. */
+/**
+ * Lists the names of the options that this folder declares. The compiler compares the lists with the types.
+ *
+ * The options of other folders have their list beside their type.
+ */
 import type { PasswordOptions } from "../../core/security/sasl/logins.js"
 import type { ClientCredentials } from "../../core/security/sasl/token-sources.js"
-import type { Acl } from "../admin/acls.js"
-import type { MirrorSelection } from "../admin/mirror-types.js"
-import type { NewPartitions, NewTopic } from "../admin/topics.js"
-import type { CloseOnSignalOptions } from "../close-on-signal.js"
-import type { RetryOptions } from "../consumer/group/failed-records.js"
-import type { RunOptions } from "../consumer/group/run-options.js"
-import type { BatchesOptions, PollOptions } from "../consumer/record-reader.js"
-import type { FollowConfig, PositionConfig } from "../follow/options.js"
-import type { ServerSentEventsOptions } from "../follow/server-sent-events.js"
 import type {
   AdminConfig,
   ClientOptions,
@@ -18,20 +13,6 @@ import type {
   ProducerConfig,
   TransactionalProducerConfig,
 } from "./options.js"
-import type { ProcessOptions } from "../producer/exactly-once.js"
-import type { DeadLetterOptions, RedriveOptions, SendBackOptions } from "../queue/dead-letters.js"
-import type { JobConfig } from "../queue/job.js"
-import type {
-  AcceptOptions,
-  QueueConfig,
-  QueueLimit,
-  QueueRunOptions,
-  ReceiveOptions,
-  ReleaseOptions,
-} from "../queue/options.js"
-import type { ScheduleConfig } from "../schedule/schedule.js"
-import type { SchemaOptions } from "../schema/options.js"
-import type { RegistryOptions } from "../schema/transport.js"
 import type { TlsOptions } from "./security-options.js"
 import type { OptionNames } from "./unknown-options.js"
 
@@ -137,133 +118,7 @@ const groupConsumer: OptionNames<ConsumerGroupConfig> = {
   groupRemoteAssignor: true,
 }
 
-const poll: OptionNames<PollOptions> = { max: true, timeout: true, signal: true }
-
-const batches: OptionNames<BatchesOptions> = { max: true, acrossPartitions: true, maxWait: true, signal: true }
-
-const process: OptionNames<ProcessOptions> = { ...batches, commitInterval: true }
-
-const retry: OptionNames<RetryOptions> = { attempts: true, delay: true, maxDelay: true, when: true }
-
-const queue: OptionNames<QueueConfig> = {
-  group: true,
-  topics: true,
-  from: true,
-  isolationLevel: true,
-  maxBytes: true,
-  maxBlock: true,
-  unique: true,
-  limit: true,
-  priorities: true,
-  results: true,
-}
-
-const job: OptionNames<JobConfig> = { group: true, topic: true, key: true, results: true }
-
-const limit: OptionNames<QueueLimit> = { jobs: true, per: true, concurrency: true }
-
-const schedule: OptionNames<ScheduleConfig> = {
-  name: true,
-  cron: true,
-  timeZone: true,
-  topic: true,
-  key: true,
-  value: true,
-  headers: true,
-}
-
-const position: OptionNames<PositionConfig> = { topic: true, key: true, signal: true }
-
-const follower: OptionNames<FollowConfig> = { ...position, from: true, maxGap: true }
-
-const serverSentEvents: OptionNames<ServerSentEventsOptions<unknown>> = { data: true, heartbeat: true }
-
-const queueRun: OptionNames<QueueRunOptions> = {
-  timeout: true,
-  concurrency: true,
-  retry: true,
-  deadLetterTopic: true,
-  signal: true,
-  stopTimeout: true,
-}
-
-const consumerRun: OptionNames<RunOptions> = { ...queueRun, order: true }
-
-const receive: OptionNames<ReceiveOptions> = { max: true, wait: true, signal: true }
-
-const accept: OptionNames<AcceptOptions> = { result: true }
-
-const release: OptionNames<ReleaseOptions> = { delay: true }
-
-const deadLetters: OptionNames<DeadLetterOptions> = { group: true, deadLetterTopic: true }
-
-const letterSelection: OptionNames<RedriveOptions> = { max: true, ids: true, signal: true }
-
-const redrive: OptionNames<SendBackOptions> = { ...letterSelection, includeOutdated: true }
-
 const admin: OptionNames<AdminConfig> = { timeout: true }
-
-const newTopic: OptionNames<NewTopic> = {
-  name: true,
-  partitions: true,
-  replicationFactor: true,
-  assignments: true,
-  configs: true,
-}
-
-const newPartitions: OptionNames<NewPartitions> = { name: true, count: true, assignments: true }
-
-const acl: OptionNames<Acl> = {
-  principal: true,
-  operation: true,
-  resourceType: true,
-  resourceName: true,
-  patternType: true,
-  host: true,
-  permission: true,
-}
-
-const mirrorSelection: OptionNames<MirrorSelection> = {
-  topics: true,
-  failBack: true,
-  promotion: true,
-  accept: true,
-  onComparison: true,
-  readBytes: true,
-  quietMs: true,
-  timeout: true,
-  signal: true,
-  onWaiting: true,
-}
-
-const schema: OptionNames<SchemaOptions> = {
-  registry: true,
-  logicalTypes: true,
-  readCheck: true,
-  avro: true,
-  json: true,
-  protobuf: true,
-  messageName: true,
-  references: true,
-  subjectStrategy: true,
-  subject: true,
-  autoRegister: true,
-  normalize: true,
-  version: true,
-  id: true,
-}
-
-const registry: OptionNames<RegistryOptions> = {
-  url: true,
-  username: true,
-  password: true,
-  token: true,
-  tls: true,
-  timeout: true,
-  retries: true,
-}
-
-const closeOnSignal: OptionNames<CloseOnSignalOptions> = { stopTimeout: true }
 
 export const optionNames = {
   client,
@@ -274,31 +129,5 @@ export const optionNames = {
   transactionalProducer,
   consumer,
   groupConsumer,
-  poll,
-  batches,
-  process,
-  consumerRun,
-  retry,
-  queue,
-  limit,
-  schedule,
-  follower,
-  position,
-  serverSentEvents,
-  queueRun,
-  receive,
-  accept,
-  release,
-  job,
-  deadLetters,
-  letterSelection,
-  redrive,
-  closeOnSignal,
   admin,
-  newTopic,
-  newPartitions,
-  acl,
-  mirrorSelection,
-  schema,
-  registry,
 }

@@ -15,8 +15,8 @@ import { CallSizes } from "../progress/call-sizes.js"
 import type { Tracing } from "../tracing/tracing.js"
 import type { Transaction } from "./transaction.js"
 import type { Duration } from "../options/duration.js"
-import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
+import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
+import { batchesOptionNames } from "../consumer/record-reader.js"
 
 /** Receives records, by default of one partition. Their results are sent with the transaction. */
 export type RecordsHandler<R = ConsumerRecord> = (records: R[], transaction: Transaction) => unknown
@@ -36,6 +36,8 @@ export interface ProcessOptions extends AcrossPartitions {
   readonly signal?: AbortSignal
 }
 
+const processOptionNames: OptionNames<ProcessOptions> = { ...batchesOptionNames, commitInterval: true }
+
 interface Transactions {
   transaction<T>(run: (transaction: Transaction) => Promise<T>): Promise<T>
 }
@@ -54,7 +56,7 @@ export async function processInTransactions<R>(
   handler: RecordsHandler<R>,
   options: ProcessOptions,
 ): Promise<void> {
-  refuseUnknownOptions("process", options, optionNames.process)
+  refuseUnknownOptions("process", options, processOptionNames)
   const { commitInterval, max, signal } = options
   const intervalMs = durationOption("commitInterval", commitInterval, 100)
   const polling = { max, signal, acrossWaitMs: acrossWaitOf(options) }

@@ -20,8 +20,7 @@ import { OffsetSet } from "./redrive/offset-set.js"
 import { type LetterVisitor, previewRedrive } from "./redrive/preview.js"
 import { Progress, redriveGroupOf } from "./redrive/progress.js"
 import { Redrive } from "./redrive/redrive.js"
-import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
+import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 
 export { type DeadLetter, unreadableHeader } from "./redrive/letters.js"
 
@@ -32,6 +31,8 @@ export interface DeadLetterOptions {
   readonly deadLetterTopic?: string | undefined
 }
 
+const deadLettersOptionNames: OptionNames<DeadLetterOptions> = { group: true, deadLetterTopic: true }
+
 export interface RedriveOptions {
   /** Largest number of letters. Default: 100 for `peek`, otherwise all. */
   readonly max?: number | undefined
@@ -41,10 +42,14 @@ export interface RedriveOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+const letterSelectionOptionNames: OptionNames<RedriveOptions> = { max: true, ids: true, signal: true }
+
 export interface SendBackOptions extends RedriveOptions {
   /** Also sends the letters that would count as `outdated`, `replaced` or `cancelled`. Default: false. */
   readonly includeOutdated?: boolean | undefined
 }
+
+const redriveOptionNames: OptionNames<SendBackOptions> = { ...letterSelectionOptionNames, includeOutdated: true }
 
 export interface Redriven {
   /** Number of records that the group gets again. */
@@ -76,7 +81,7 @@ export class DeadLetters {
     private readonly producer: (deliveryTimeoutMs: number) => Producer,
     options: DeadLetterOptions,
   ) {
-    refuseUnknownOptions("deadLetters", options, optionNames.deadLetters)
+    refuseUnknownOptions("deadLetters", options, deadLettersOptionNames)
     this.#group = groupOption(options.group)
     this.#isTopicNamed = options.deadLetterTopic !== undefined
     this.topic = options.deadLetterTopic ?? deadLetterTopicOf(this.#group)
@@ -222,7 +227,7 @@ export class DeadLetters {
 
 /** Errors: ConfigError. */
 function selectionOf(options: RedriveOptions, maxDefault = Number.POSITIVE_INFINITY): Selection {
-  refuseUnknownOptions("a call of peek, count or drop", options, optionNames.letterSelection)
+  refuseUnknownOptions("a call of peek, count or drop", options, letterSelectionOptionNames)
   const { ids, signal } = options
   if (ids !== undefined && !Array.isArray(ids)) throw new ConfigError("ids: it is not a list")
   for (const id of ids ?? []) placeOfId(id)
@@ -231,7 +236,7 @@ function selectionOf(options: RedriveOptions, maxDefault = Number.POSITIVE_INFIN
 
 /** Errors: ConfigError. */
 function sendBackOptions(options: SendBackOptions): { selection: Selection; includeOutdated: boolean } {
-  refuseUnknownOptions("redrive", options, optionNames.redrive)
+  refuseUnknownOptions("redrive", options, redriveOptionNames)
   const { includeOutdated = false, ...rest } = options
   if (typeof includeOutdated !== "boolean") throw new ConfigError("includeOutdated: it is neither true nor false")
   return { selection: selectionOf(rest), includeOutdated }

@@ -5,10 +5,9 @@ import { durationMs } from "../options/duration.js"
 import { ClientError, ConfigError } from "../errors.js"
 import { Ack, type AckListener, type Lock, LockLostError } from "./lock.js"
 import { holdMsMax, type LockKeeper } from "./lock-keeper.js"
-import type { AcceptOptions, ReleaseOptions } from "./options.js"
+import { acceptOptionNames, type AcceptOptions, releaseOptionNames, type ReleaseOptions } from "./options.js"
 import type { ResultCodec } from "./result-codec.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
 
 /**
  * A record and its lock. While the lock lasts, no other member of the group receives the record. Call one of `accept`,
@@ -107,7 +106,7 @@ export class LockedRecord implements Delivery {
   }
 
   async accept(options: AcceptOptions = {}): Promise<void> {
-    refuseUnknownOptions("accept", options, optionNames.accept)
+    refuseUnknownOptions("accept", options, acceptOptionNames)
     const { results } = this.member
     if (results === undefined && options.result !== undefined)
       throw new ConfigError("result: the queue needs the option results")
@@ -117,7 +116,7 @@ export class LockedRecord implements Delivery {
   }
 
   async release(options: ReleaseOptions = {}): Promise<void> {
-    refuseUnknownOptions("release", options, optionNames.release)
+    refuseUnknownOptions("release", options, releaseOptionNames)
     const { delay = 0 } = options
     const delayMs = durationMs(delay)
     if (delayMs > holdMsMax && !this.lock.partition.isQueue)

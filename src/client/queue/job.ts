@@ -4,9 +4,8 @@ import { pause } from "../../core/env/waiting.js"
 import { type Abortable, onlySignal, unlessAborted } from "../abort.js"
 import { ClientError, TimeoutError } from "../errors.js"
 import { encodedKey, type FollowedKey, followedKey } from "../follow/options.js"
-import { optionNames } from "../options/option-names.js"
 import type { ReadTopic, Sent } from "../options/read-topics.js"
-import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 import type { Codec } from "../typed/codecs.js"
 import type { FoundJob, JobFinder, JobPlace } from "./job-finder.js"
 import { groupOption } from "./options.js"
@@ -22,6 +21,8 @@ export interface JobConfig<T extends ReadTopic = ReadTopic, Result = unknown> {
   /** The codec that the workers have as `results`. Default: JSON. */
   readonly results?: true | Codec<Result, never> | undefined
 }
+
+const jobOptionNames: OptionNames<JobConfig> = { group: true, topic: true, key: true, results: true }
 
 /** `unknown`: the queue has no unfinished job and no outcome for the key. */
 export type JobState = "delayed" | "ready" | "running" | "done" | "failed" | "cancelled" | "unknown"
@@ -67,7 +68,7 @@ export class Job<Result = unknown> {
     private readonly finder: JobFinder,
     config: JobConfig,
   ) {
-    refuseUnknownOptions("a job", config, optionNames.job)
+    refuseUnknownOptions("a job", config, jobOptionNames)
     this.#group = groupOption(config.group)
     this.#key = followedKey(config)
     this.#codec = new ResultCodec(this.#group, config.results ?? true)

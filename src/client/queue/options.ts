@@ -10,8 +10,7 @@ import type { Codec } from "../typed/codecs.js"
 import { ResultCodec } from "./result-codec.js"
 import { ruleOptions } from "./rules.js"
 import { type ReadTopic, type ReadTopics, topicsOption } from "../options/read-topics.js"
-import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
+import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 
 /** A limit for all workers of a queue together. */
 export interface QueueLimit {
@@ -21,6 +20,8 @@ export interface QueueLimit {
   /** At most so many jobs run at the same time. */
   readonly concurrency?: number | undefined
 }
+
+export const limitOptionNames: OptionNames<QueueLimit> = { jobs: true, per: true, concurrency: true }
 
 export interface QueueConfig<T extends ReadTopic = ReadTopic, Result = unknown> {
   /** The name of the share group. No consumer group may have the same name. */
@@ -57,6 +58,19 @@ export interface QueueConfig<T extends ReadTopic = ReadTopic, Result = unknown> 
   readonly maxBlock?: Duration
 }
 
+const queueOptionNames: OptionNames<QueueConfig> = {
+  group: true,
+  topics: true,
+  from: true,
+  isolationLevel: true,
+  maxBytes: true,
+  maxBlock: true,
+  unique: true,
+  limit: true,
+  priorities: true,
+  results: true,
+}
+
 export interface ReceiveOptions {
   /** Largest number of records. Ask for no more than the program processes at the same time. Default: 1. */
   readonly max?: number | undefined
@@ -66,14 +80,20 @@ export interface ReceiveOptions {
   readonly signal?: AbortSignal | undefined
 }
 
+export const receiveOptionNames: OptionNames<ReceiveOptions> = { max: true, wait: true, signal: true }
+
 export interface AcceptOptions<Result = unknown> {
   /** For a queue with `results`. */
   readonly result?: Result
 }
 
+export const acceptOptionNames: OptionNames<AcceptOptions> = { result: true }
+
 export interface ReleaseOptions {
   readonly delay?: Duration
 }
+
+export const releaseOptionNames: OptionNames<ReleaseOptions> = { delay: true }
 
 export interface JobContext {
   /** Aborts when the lock of the record is lost, or when `timeout` or `stopTimeout` is over. */
@@ -113,6 +133,15 @@ export interface QueueRunOptions {
   readonly stopTimeout?: Duration | undefined
 }
 
+export const queueRunOptionNames: OptionNames<QueueRunOptions> = {
+  timeout: true,
+  concurrency: true,
+  retry: true,
+  deadLetterTopic: true,
+  signal: true,
+  stopTimeout: true,
+}
+
 export interface CheckedQueueConfig extends ReadTopics {
   readonly group: string
   readonly settings: GroupSettings
@@ -130,7 +159,7 @@ export function groupOption(group: string): string {
 
 /** Errors: ConfigError. */
 export function queueOptions(config: QueueConfig, bytesMax: number): CheckedQueueConfig {
-  refuseUnknownOptions("a queue", config, optionNames.queue)
+  refuseUnknownOptions("a queue", config, queueOptionNames)
   const { topics, from, isolationLevel } = config
   const group = groupOption(config.group)
   if (!Array.isArray(topics) || topics.length === 0) throw new ConfigError("topics: name at least one topic, in a list")

@@ -36,7 +36,7 @@ import type { LockedRecord } from "./delivery.js"
 import { FetchAhead } from "./fetch-ahead.js"
 import { ensureDeadLetterTopic } from "./letter-topic.js"
 import { Ack, type Lock, type LockLostError } from "./lock.js"
-import type { CheckedQueueConfig, JobHandler, QueueRunOptions } from "./options.js"
+import { type CheckedQueueConfig, type JobHandler, queueRunOptionNames, type QueueRunOptions } from "./options.js"
 import { readsCommitted } from "./new-queue.js"
 import { patiently } from "./patiently.js"
 import { Attempts, attemptsDefault } from "./run-setup.js"
@@ -46,7 +46,6 @@ import { StartGate } from "./start-gate.js"
 import { storeLetter } from "./store-letter.js"
 import type { Tracing } from "../tracing/tracing.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
 import { optionMs } from "../options/duration.js"
 
 export interface RunParts {
@@ -101,7 +100,7 @@ export class QueueRun implements Taker {
     private readonly options: QueueRunOptions,
   ) {
     if (typeof handler !== "function") throw new ConfigError("run: the handler is not a function")
-    refuseUnknownOptions("a run of a queue", options, optionNames.queueRun)
+    refuseUnknownOptions("a run of a queue", options, queueRunOptionNames)
     const timeoutMs = optionMs("timeout", options.timeout ?? Number.POSITIVE_INFINITY)
     const { env, admin, config, producer, retryTopicOf } = parts
     const { group: groupId, topics } = config

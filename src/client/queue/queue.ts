@@ -23,7 +23,13 @@ import { QueueDefiner } from "./define-queue.js"
 import type { Delivery } from "./delivery.js"
 import { ensureGroupSettings } from "./group-settings.js"
 import { readCommitted, resetSetting } from "./new-queue.js"
-import type { CheckedQueueConfig, JobHandler, QueueRunOptions, ReceiveOptions } from "./options.js"
+import {
+  type CheckedQueueConfig,
+  type JobHandler,
+  type QueueRunOptions,
+  receiveOptionNames,
+  type ReceiveOptions,
+} from "./options.js"
 import { patiently } from "./patiently.js"
 import { QueueRun, recordsMax } from "./queue-run.js"
 import { receiveFrom } from "./receive.js"
@@ -36,7 +42,6 @@ import { thrownText } from "../thrown-text.js"
 import type { Tracing } from "../tracing/tracing.js"
 import { failed, type Status, starting, stopped, waiting, working } from "../status.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
 
 export interface QueueOwner {
   /** Creates a producer for dead letters, which the queue closes. */
@@ -196,7 +201,7 @@ export class Queue<R = ConsumerRecord, Result = unknown> implements AsyncDisposa
    * a missing topic; AuthenticationError; ConfigError; ClosedError.
    */
   async receive(options: ReceiveOptions = {}): Promise<Delivery<Result>[]> {
-    refuseUnknownOptions("receive", options, optionNames.receive)
+    refuseUnknownOptions("receive", options, receiveOptionNames)
     const { wait = Number.POSITIVE_INFINITY, signal } = options
     const max = numberOption("max", options.max, 1, 1, recordsMax)
     const waitMs = wait === Number.POSITIVE_INFINITY ? wait : durationMs(wait)

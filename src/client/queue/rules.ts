@@ -7,9 +7,8 @@ import { brokerCapabilities } from "../cluster/capabilities.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { ClientError, ConfigError } from "../errors.js"
 import { type GroupSettings, readGroupSettings } from "./group-settings.js"
-import type { CheckedQueueConfig, QueueConfig, QueueLimit } from "./options.js"
+import { type CheckedQueueConfig, limitOptionNames, type QueueConfig, type QueueLimit } from "./options.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
 import { optionMs } from "../options/duration.js"
 
 /** The warning about stored rules must not keep a worker from starting. */
@@ -18,7 +17,7 @@ const perMsMax = 86_400_000
 const countMax = 2 ** 31 - 1
 
 function limitSettings(limit: QueueLimit): GroupSettings {
-  refuseUnknownOptions("a limit", limit, optionNames.limit)
+  refuseUnknownOptions("a limit", limit, limitOptionNames)
   const { jobs, per, concurrency } = limit
   for (const [name, count] of Object.entries({ jobs, concurrency }))
     if (count !== undefined && !(Number.isInteger(count) && count >= 1 && count <= countMax))

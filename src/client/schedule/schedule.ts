@@ -21,8 +21,7 @@ import { overdueMs } from "./listed-schedule.js"
 import type { Scheduler } from "./scheduler.js"
 import { type Found, type PlannedRule, schedulesTopic, type StoredSchedule } from "./stored-ticks.js"
 import type { Change } from "./tick-log.js"
-import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
+import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 
 export interface ScheduleConfig<T extends ReadTopic = ReadTopic> {
   /** Schedules with the same name and topic in a cluster are one schedule. */
@@ -36,6 +35,16 @@ export interface ScheduleConfig<T extends ReadTopic = ReadTopic> {
   readonly key?: Sent<T, "key">
   readonly value: NonNullable<Sent<T, "value">>
   readonly headers?: Headers | undefined
+}
+
+const scheduleOptionNames: OptionNames<ScheduleConfig> = {
+  name: true,
+  cron: true,
+  timeZone: true,
+  topic: true,
+  key: true,
+  value: true,
+  headers: true,
 }
 
 export interface ScheduleStatus extends Status {
@@ -97,7 +106,7 @@ export class RunningSchedule implements Schedule {
     private readonly scheduler: Scheduler,
     config: ScheduleConfig,
   ) {
-    refuseUnknownOptions("a schedule", config, optionNames.schedule)
+    refuseUnknownOptions("a schedule", config, scheduleOptionNames)
     const { name, cron, timeZone = "UTC", topic, key, value, headers = [] } = config
     if (typeof name !== "string" || name === "" || name.length > nameLengthMax || `${Buffer.from(name)}` !== name)
       throw new ConfigError(`name: a schedule needs a name of 1 to ${nameLengthMax} characters`)

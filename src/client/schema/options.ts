@@ -6,8 +6,7 @@ import { SchemaOptionError } from "./errors.js"
 import type { ReferenceChoice } from "./references.js"
 import type { RegistryClient, VersionChoice } from "./registry-client.js"
 import type { RegistryOptions } from "./transport.js"
-import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
+import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 
 export interface SubjectContext extends CodecContext {
   /** Avro's full name, the `title` of a JSON Schema, or the full name of the Protobuf message. */
@@ -46,6 +45,23 @@ export interface SchemaOptions {
   readonly id?: number | undefined
 }
 
+const schemaOptionNames: OptionNames<SchemaOptions> = {
+  registry: true,
+  logicalTypes: true,
+  readCheck: true,
+  avro: true,
+  json: true,
+  protobuf: true,
+  messageName: true,
+  references: true,
+  subjectStrategy: true,
+  subject: true,
+  autoRegister: true,
+  normalize: true,
+  version: true,
+  id: true,
+}
+
 export interface Literal {
   readonly schemaType: SchemaType
   readonly schema: string
@@ -57,7 +73,7 @@ const isNumber = (value: unknown): boolean =>
 
 /** Returns the schema that the options contain. Errors: ConfigError. */
 export function checkedLiteral(options: SchemaOptions): Literal | undefined {
-  refuseUnknownOptions("a schema", options, optionNames.schema)
+  refuseUnknownOptions("a schema", options, schemaOptionNames)
   const { avro, json, protobuf, subject, subjectStrategy = "topic", version, id } = options
   if ([avro, json, protobuf].filter((each) => each !== undefined).length > 1)
     throw new ConfigError("schema: give only one of avro, json and protobuf")

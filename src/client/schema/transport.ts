@@ -7,8 +7,7 @@ import { checkTls, hasTlsFunctions, presentTls, type TlsOptions } from "../optio
 import { isRegistryCode, isRetriableStatus, SchemaRegistryError } from "./errors.js"
 import type { Duration } from "../options/duration.js"
 import type { Renewable } from "../options/renewable.js"
-import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
+import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 import { durationOption, numberOption } from "../options/options.js"
 
 export interface RegistryResponse {
@@ -41,6 +40,16 @@ export interface RegistryOptions {
   readonly timeout?: Duration | undefined
   /** How often all addresses are tried again. Default: 3. */
   readonly retries?: number | undefined
+}
+
+const registryOptionNames: OptionNames<RegistryOptions> = {
+  url: true,
+  username: true,
+  password: true,
+  token: true,
+  tls: true,
+  timeout: true,
+  retries: true,
 }
 
 const defaults = { timeoutMs: 15_000, retries: 3 }
@@ -121,7 +130,7 @@ export function webTransport(
   { web, timers, random }: Pick<Env, "web" | "timers" | "random">,
   options: Renewable<RegistryOptions>,
 ): RegistryTransport {
-  refuseUnknownOptions("a schema registry", options, optionNames.registry)
+  refuseUnknownOptions("a schema registry", options, registryOptionNames)
   const timeoutMs = durationOption("timeout", options.timeout, defaults.timeoutMs, 1)
   const retries = numberOption("retries", options.retries, defaults.retries, 0, retriesMax)
   checkLogin(options)

@@ -18,8 +18,7 @@ import { CodecError } from "../../typed/topic.js"
 import { FailureLog, type Place } from "./failure-log.js"
 import { causesOf, stackOf, textOf } from "./failure-text.js"
 import { LetterTopics } from "./letter-topics.js"
-import { refuseUnknownOptions } from "../../options/unknown-options.js"
-import { optionNames } from "../../options/option-names.js"
+import { type OptionNames, refuseUnknownOptions } from "../../options/unknown-options.js"
 
 export interface RetryOptions {
   /** Number of calls of the handler for one record, including the first. Default: 5. */
@@ -31,6 +30,8 @@ export interface RetryOptions {
   /** Whether another attempt can help against this error. Default: always. */
   readonly when?: (error: unknown, record: ConsumerRecord) => boolean
 }
+
+const retryOptionNames: OptionNames<RetryOptions> = { attempts: true, delay: true, maxDelay: true, when: true }
 
 export interface FailureOptions {
   /** Calls the handler again if it throws. Later records with the same key, or of the same partition, wait for that. */
@@ -72,7 +73,7 @@ export class FailedRecords {
     const { retry = { attempts: 1 }, deadLetterTopic } = options
     if (typeof retry !== "object" || retry === null)
       throw new ConfigError(`retry: ${String(retry)} is not an object such as { attempts: 5 }`)
-    refuseUnknownOptions("retry", retry, optionNames.retry)
+    refuseUnknownOptions("retry", retry, retryOptionNames)
     if (retry.when !== undefined && typeof retry.when !== "function")
       throw new ConfigError("retry.when: it is not a function")
     this.#attempts = limitOption("retry.attempts", retry.attempts, 5, 1)

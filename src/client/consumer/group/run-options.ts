@@ -3,8 +3,7 @@ import { ConfigError } from "../../errors.js"
 import type { Duration } from "../../options/duration.js"
 import { durationOption } from "../../options/options.js"
 import type { FailureOptions } from "./failed-records.js"
-import { refuseUnknownOptions } from "../../options/unknown-options.js"
-import { optionNames } from "../../options/option-names.js"
+import { type OptionNames, refuseUnknownOptions } from "../../options/unknown-options.js"
 
 export interface RunOptions extends FailureOptions {
   /** Number of handlers at the same time. Default: 8. */
@@ -28,6 +27,16 @@ export interface RunOptions extends FailureOptions {
   readonly stopTimeout?: Duration | undefined
 }
 
+const consumerRunOptionNames: OptionNames<RunOptions> = {
+  timeout: true,
+  concurrency: true,
+  retry: true,
+  deadLetterTopic: true,
+  signal: true,
+  stopTimeout: true,
+  order: true,
+}
+
 export interface CheckedRunOptions {
   readonly concurrency: number
   readonly order: "partition" | "key"
@@ -42,7 +51,7 @@ const concurrencyMax = 10_000
 
 /** Errors: ConfigError. */
 export function checkedRunOptions(options: RunOptions): CheckedRunOptions {
-  refuseUnknownOptions("a run of a consumer", options, optionNames.consumerRun)
+  refuseUnknownOptions("a run of a consumer", options, consumerRunOptionNames)
   const { concurrency = concurrencyDefault, order = "partition", signal, timeout, stopTimeout, ...onFailure } = options
   const timeoutMs = timeout === undefined ? undefined : durationOption("timeout", timeout, 0, 1)
   const stopMs = stopTimeout === undefined ? undefined : durationOption("stopTimeout", stopTimeout, 0)
