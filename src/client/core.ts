@@ -27,7 +27,6 @@ import { Consumer, type ConsumerOptions } from "./consumer/consumer.js"
 import { groupConsumerOptions } from "./consumer/group/group-options.js"
 import { GroupConsumer } from "./consumer/group/group-consumer.js"
 import type { FetcherOptions } from "./consumer/fetcher.js"
-import type { Reset } from "./consumer/position.js"
 import {
   type AdminConfig,
   checkedTime,
@@ -45,6 +44,7 @@ import {
   parseBootstrap,
   type ProducerConfig,
   recreatesTopics,
+  type Reset,
   resetsAsKafka,
   spreadsEachBatch,
   type TransactionalProducerConfig,
@@ -61,7 +61,8 @@ import { type QueueConfig, queueOptions } from "./queue/options.js"
 import { Job, type JobConfig } from "./queue/job.js"
 import { JobFinder } from "./queue/job-finder.js"
 import { Queue } from "./queue/queue.js"
-import { type ReadTopic, type RecordOf, topicsOption } from "./options/read-topics.js"
+import { type ReadTopic, topicsOption } from "./options/read-topics.js"
+import type { RecordOf } from "./typed/topic.js"
 import { connectionSecurity } from "./options/security-options.js"
 import { RunningSchedule, type Schedule, type ScheduleConfig } from "./schedule/schedule.js"
 import { Scheduler } from "./schedule/scheduler.js"

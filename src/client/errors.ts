@@ -6,7 +6,7 @@
  */
 import type { Denial } from "../core/net/peer.js"
 import { errorByCode } from "../core/protocol/errors.js"
-import type { RecordMetadata } from "./producer/producer.js"
+import type { ConsumerRecord, RecordMetadata } from "./record.js"
 
 /** Whether the topic may contain a record whose call has failed. "no": it does not and never will. */
 export type Stored = "no" | "maybe"
@@ -276,5 +276,21 @@ export class GroupError extends ClientError {
       info?.retriable === true || name === "REBALANCE_IN_PROGRESS",
     )
     if (name === "INCONSISTENT_GROUP_PROTOCOL") aboutOption("assignors", this)
+  }
+}
+
+/**
+ * A key or value that cannot be encoded or decoded. To skip a record that cannot be decoded, seek to the offset after
+ * it.
+ */
+export class CodecError extends ClientError {
+  override name = "CodecError"
+  constructor(
+    message: string,
+    cause: unknown,
+    /** The record that was read. Undefined if the record was to be sent. */
+    readonly record?: ConsumerRecord,
+  ) {
+    super("INVALID_RECORD", message, false, cause)
   }
 }

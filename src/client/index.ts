@@ -154,14 +154,13 @@ export type { NewUser, ScramMechanismName, UserDescription, UserSelection } from
 export type { Abortable } from "./abort.js"
 export { bytes, type Codec, type CodecContext, json, string, type TopicCodec } from "./typed/codecs.js"
 export type { Consumer } from "./consumer/consumer.js"
-export type { Until } from "./consumer/fetcher.js"
 export type { OffsetAndMetadata } from "./consumer/group/commits.js"
 export type { RetryOptions } from "./consumer/group/failed-records.js"
 export type { GroupConsumer } from "./consumer/group/group-consumer.js"
 export type { Joined } from "./consumer/group/membership.js"
 export type { RebalanceEvent, RebalanceListener } from "./consumer/group/rebalance-listeners.js"
 export type { RunOptions } from "./consumer/group/run-options.js"
-export type { ConsumerRecord } from "./consumer/record.js"
+export type { ConsumerRecord, Header, Headers, HeaderValue, RecordMetadata } from "./record.js"
 export type { AcrossPartitions } from "./consumer/batch-wait.js"
 export type { BatchesOptions, PollOptions, TopicPartition } from "./consumer/record-reader.js"
 export {
@@ -169,6 +168,7 @@ export {
   BrokerError,
   ClientError,
   ClosedError,
+  CodecError,
   ConfigError,
   ConnectionError,
   GroupError,
@@ -194,10 +194,11 @@ export type {
   ConsumerGroupConfig,
   ProducerConfig,
   TransactionalProducerConfig,
+  Until,
 } from "./options/options.js"
 export type { Settled } from "./producer/deliveries.js"
-export type { Header, Headers, HeaderValue } from "./producer/producer-batch.js"
-export type { Producer, ProducerRecord, RecordMetadata } from "./producer/producer.js"
+export type { Producer } from "./producer/producer.js"
+export type { ProducerRecord } from "./producer-record.js"
 export type { ProcessOptions, RecordsHandler } from "./producer/exactly-once.js"
 export type { GroupOffsetsToSend, Transaction } from "./producer/transaction.js"
 export type { TransactionalProducer } from "./producer/transactional-producer.js"
@@ -238,11 +239,4 @@ export type {
 export type { SecurityOptions, TlsOptions } from "./options/security-options.js"
 export type { StandardSchema } from "./typed/standard-schema.js"
 export { readiness, type Status, type StuckRecord } from "./status.js"
-export {
-  CodecError,
-  Topic,
-  topic,
-  type TopicCodecs,
-  type TypedProducerRecord,
-  type TypedRecord,
-} from "./typed/topic.js"
+export { Topic, topic, type TopicCodecs, type TypedProducerRecord, type TypedRecord } from "./typed/topic.js"

@@ -1,5 +1,5 @@
 /** Declares the errors of stream applications, and the policy that decides about a record that has failed. */
-import type { ConsumerRecord } from "../client/consumer/record.js"
+import type { ConsumerRecord } from "../client/record.js"
 import { ClientError } from "../client/errors.js"
 import { thrownText } from "../client/thrown-text.js"
 

@@ -7,7 +7,7 @@
  */
 import { dueLeadMax } from "../../src/broker/share/due-turns.js"
 import { ClientCore } from "../../src/client/core.js"
-import type { ProducerRecord } from "../../src/client/producer/producer.js"
+import type { ProducerRecord } from "../../src/client/producer-record.js"
 import { JobError } from "../../src/client/queue/job.js"
 import type { JobContext } from "../../src/client/queue/options.js"
 import { attemptsDefault } from "../../src/client/queue/run-setup.js"

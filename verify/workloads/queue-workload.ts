@@ -5,7 +5,7 @@
  * nothing fails but handlers, so that each count and delay is known.
  */
 import { headerPrefix } from "../../src/client/consumer/group/failed-records.js"
-import type { ConsumerRecord } from "../../src/client/consumer/record.js"
+import type { ConsumerRecord } from "../../src/client/record.js"
 import { ClientCore } from "../../src/client/core.js"
 import { ClientError } from "../../src/client/errors.js"
 import { retryTopicOf } from "../../src/core/config/letter-topics.js"

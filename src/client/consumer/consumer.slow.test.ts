@@ -7,7 +7,7 @@ import { buildBatch } from "../../core/protocol/record-batch.js"
 import { ClientCore } from "../core.js"
 import type { ClientOptions, ConsumerConfig } from "../options/options.js"
 import type { Consumer } from "./consumer.js"
-import type { ConsumerRecord } from "./record.js"
+import type { ConsumerRecord } from "../record.js"
 
 interface Story extends BrokerWorldOptions {
   readonly client?: ClientOptions

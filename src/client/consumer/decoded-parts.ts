@@ -1,6 +1,6 @@
 /** Decodes the records of a poll with the codecs of their topics. */
 import type { ReadTopics } from "../options/read-topics.js"
-import type { ConsumerRecord } from "./record.js"
+import type { ConsumerRecord } from "../record.js"
 
 /** The records of one partition. */
 export interface DecodedPart {

@@ -22,10 +22,12 @@ import { denialOf, denialPauseMs } from "../connections/denial.js"
 import { BrokerError, type ClientError } from "../errors.js"
 import { FetchSession, type Terms } from "./fetch-session.js"
 import { OpenBatches } from "./open-batches.js"
-import { type Jump, Position, type ReadingRules, type Reset } from "./position.js"
+import { type Jump, Position, type ReadingRules } from "./position.js"
+import type { Reset, Until } from "../options/options.js"
 import { isParked, ReadAhead } from "./read-ahead.js"
 import { type AskedBroker, RestingPartitions } from "./resting-partitions.js"
-import { type TopicLife, TopicLives } from "./topic-lives.js"
+import { TopicLives } from "./topic-lives.js"
+import type { TopicLife } from "./topic-life.js"
 import { PartitionTurns } from "../progress/partition-turns.js"
 import type { Tracing } from "../tracing/tracing.js"
 
@@ -51,9 +53,6 @@ export interface FetcherOptions {
   readonly endsAtOpenTransaction?: boolean
   readonly tracing?: Tracing | undefined
 }
-
-/** Reading ends before the first record with this time or offset, and at the latest at the present end. */
-export type Until = "latest" | { readonly timestamp: number } | { readonly offset: bigint }
 
 export interface FetcherEvents {
   /** The partition is read from now on. */

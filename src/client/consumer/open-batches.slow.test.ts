@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { liveBufferBytes } from "../../../verify/harness/live-memory.js"
 import { simulate } from "../../programs/testing/index.js"
-import type { ConsumerRecord } from "./record.js"
+import type { ConsumerRecord } from "../record.js"
 
 const [partitions, perPartition] = [40, 600]
 const bufferBytes = 2 << 20

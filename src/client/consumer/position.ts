@@ -19,8 +19,9 @@ import {
   isControlBatch,
 } from "../../core/protocol/batch-header.js"
 import { UnreadableError } from "../errors.js"
-import type { ConsumerRecord } from "./record.js"
-import { type TopicLife, unknownLife } from "./topic-lives.js"
+import type { ConsumerRecord } from "../record.js"
+import { type TopicLife, unknownLife } from "./topic-life.js"
+import type { Reset } from "../options/options.js"
 
 interface Buffered {
   readonly records: Buffer
@@ -57,9 +58,6 @@ export interface Jump {
   /** "lost": the log has lost records that were read, and reading goes back. */
   readonly why: "deleted" | "compacted" | "lost"
 }
-
-/** Where reading starts if there is no offset yet. */
-export type Reset = "earliest" | "latest" | { readonly timestamp: number }
 
 /** Offsets from `start` up to, but not including, `end`. */
 export interface OffsetRange {

@@ -4,28 +4,9 @@
  * Another topic id in the same cluster is a new topic. In another cluster it is a copy, such as that of a mirror, and
  * the offsets stay valid. Invariant: the first id of a topic comes from metadata that is newer than its first use here.
  */
-import { type Uuid, zeroUuid } from "../../core/base/ids.js"
+import { zeroUuid } from "../../core/base/ids.js"
 import type { Cluster, TopicView } from "../cluster/cluster.js"
-
-/** A topic from its creation until another one has its name. Each offset belongs to one life. */
-export interface TopicLife {
-  /** Undefined: not known yet. Zero: the brokers have no topic ids. */
-  topicId: Uuid | undefined
-  clusterId: TopicView["clusterId"]
-  /** It has replaced a topic of this reader, so all its records are newer than the reader. */
-  readonly isSuccessor: boolean
-  /** It was replaced. Its offsets must be neither fetched nor committed. */
-  isOver: boolean
-}
-
-export type TopicIds = Pick<TopicLife, "topicId" | "clusterId">
-
-export const unknownLife = (): TopicLife => ({
-  topicId: undefined,
-  clusterId: undefined,
-  isSuccessor: false,
-  isOver: false,
-})
+import { type TopicIds, type TopicLife, unknownLife } from "./topic-life.js"
 
 export class TopicLives {
   readonly #lives = new Map<string, TopicLife>()

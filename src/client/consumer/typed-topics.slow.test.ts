@@ -4,7 +4,8 @@ import { type SimulatedWorld, simulate } from "../../programs/testing/index.js"
 import { deferred } from "../../core/env/waiting.js"
 import { json, string } from "../typed/codecs.js"
 import { SchemaRegistryError } from "../schema/errors.js"
-import { type CodecError, topic } from "../typed/topic.js"
+import { topic } from "../typed/topic.js"
+import type { CodecError } from "../errors.js"
 
 const orders = topic("orders", { key: string, value: json<{ total: number }>() })
 const notes = topic("notes", { key: string, value: string })

@@ -4,7 +4,7 @@ import { inBrokerWorld } from "../../programs/node/fixtures/broker-world.js"
 import { simulate, type SimulatedWorld } from "../../programs/testing/index.js"
 import { ClientCore } from "../core.js"
 import type { ConsumerConfig } from "../options/options.js"
-import type { ConsumerRecord } from "./record.js"
+import type { ConsumerRecord } from "../record.js"
 
 /** Partitions 0 and 1 have ten records in one batch, with timestamps that are a second apart. Partition 2 is empty. */
 const inWorld = async (story: (world: SimulatedWorld, startMs: number) => Promise<void>) => {

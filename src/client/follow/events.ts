@@ -2,7 +2,7 @@
 import { Buffer } from "node:buffer"
 import type { StreamShare } from "../../core/http/stream-memory.js"
 import { streamOf } from "../../core/http/streams.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 import { ConfigError } from "../errors.js"
 import type { Follower } from "./follower.js"
 import type { Offsets } from "./offsets.js"

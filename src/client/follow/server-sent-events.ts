@@ -7,12 +7,11 @@
 import { Buffer } from "node:buffer"
 import { streamHeaders } from "../../core/http/streams.js"
 import { printJson } from "../../core/schema/typed/json.js"
-import { ClientError, ClosedError, ConfigError, optionError } from "../errors.js"
+import { ClientError, ClosedError, CodecError, ConfigError, optionError } from "../errors.js"
 import type { Duration } from "../options/duration.js"
 import { durationOption } from "../options/options.js"
 import { thrownText } from "../thrown-text.js"
 import { string } from "../typed/codecs.js"
-import { CodecError } from "../typed/topic.js"
 import {
   type EventForms,
   eventIdOf,

@@ -7,7 +7,7 @@
 import { Buffer } from "node:buffer"
 import type { Env, Timer } from "../../core/env/env.js"
 import type { StreamShare } from "../../core/http/stream-memory.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 import { advance, type Offsets } from "./offsets.js"
 import type { Wakeups } from "./wakeups.js"
 

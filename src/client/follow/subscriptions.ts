@@ -1,5 +1,5 @@
 /** The subscriptions of a shared reader, by the key that they follow. */
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 import type { Run, Subscription } from "./subscription.js"
 
 export class Subscriptions {

@@ -1,9 +1,9 @@
 /** One call of a handler with one record, and the context that the handler gets. */
 import { zeroUuid } from "../../core/base/ids.js"
-import type { RunPartitions } from "../consumer/group/run-partitions.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 import type { ClientError } from "../errors.js"
 import type { Operation } from "../tracing/operation.js"
+import { handlerCall } from "../options/unknown-options.js"
 
 export interface HandlerContext {
   /**
@@ -17,8 +17,6 @@ export interface HandlerContext {
 
 export type RecordHandler<R = ConsumerRecord> = (record: R, context: HandlerContext) => unknown
 
-/** The key of the `Call` in a context, for wrappers such as `once` of `ottla/postgres`. */
-const handlerCall: unique symbol = Symbol.for("ottla.handlerCall")
 /** A reader calls the handler's function with this key when its run begins. */
 export const beginsRun: unique symbol = Symbol.for("ottla.beginsRun")
 /** A consumer gives a handler with this key up to so many records in one `Call`. */
@@ -37,11 +35,6 @@ export const excusedLine = "a record waits, and is tried again without using up 
 /** What all calls of a run share. */
 export interface RunOfCalls {
   readonly group: string
-  /**
-   * Only a consumer has them.
-   * @internal
-   */
-  readonly partitions?: RunPartitions
   memberId(): string
   /** False also if the reader may not ask the brokers. Errors: retriable ones of the admin client. */
   readsCommitted(): boolean | Promise<boolean>

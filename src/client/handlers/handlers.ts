@@ -7,7 +7,7 @@
 import { boundedStop } from "../../core/env/bounded-stops.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import { deferred, Pauses, within } from "../../core/env/waiting.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 import { TimeoutError } from "../errors.js"
 import type { DecodingTopic, ReadTopics } from "../options/read-topics.js"
 import type { LoopTurn } from "../progress/loop-turn.js"

@@ -5,7 +5,7 @@
  * `heartbeat()` shows progress, and throws if the group waits too long.
  */
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 import { BrokerError, ClosedError } from "../errors.js"
 import type { Handlers } from "../handlers/handlers.js"
 import type { Clock } from "../../core/env/env.js"

@@ -3,12 +3,11 @@
  * and headers are an object.
  */
 import { Buffer } from "node:buffer"
-import type { ConsumerRecord } from "../consumer/record.js"
-import type { ProducerRecord } from "../producer/producer.js"
+import type { ConsumerRecord } from "../record.js"
+import { anyTime, type ProducerRecord } from "../producer-record.js"
 import { CompressionTypes } from "./constants.js"
 import { isId } from "./arguments.js"
 import { KafkaJSNonRetriableError } from "./errors.js"
-import { anyTime } from "../producer/record-problems.js"
 import { isUnicode } from "../../core/schema/typed/inputs.js"
 
 export interface IHeaders {

@@ -6,11 +6,9 @@
  */
 import { excludesWaiting, spreadsEachBatch } from "../options/options.js"
 import type { ReportedLog } from "../producer/partition-queue.js"
-import type {
-  Producer as CoreProducer,
-  ProducerRecord as CoreRecord,
-  RecordMetadata as Stored,
-} from "../producer/producer.js"
+import type { Producer as CoreProducer } from "../producer/producer.js"
+import type { ProducerRecord as CoreRecord } from "../producer-record.js"
+import type { RecordMetadata as Stored } from "../record.js"
 import type { TransactionalProducer } from "../producer/transactional-producer.js"
 import type { Clock } from "../../core/env/env.js"
 import type { Connection } from "./connection.js"

@@ -5,8 +5,6 @@
  */
 import { type CompressionType, compressionTypes } from "../../core/protocol/batch-header.js"
 import type { PeerAddress } from "../../core/net/peer.js"
-import type { Until } from "../consumer/fetcher.js"
-import type { Reset } from "../consumer/position.js"
 import { ConfigError, optionError } from "../errors.js"
 import type { SecurityOptions } from "./security-options.js"
 import { type Duration, optionMs } from "./duration.js"
@@ -92,6 +90,12 @@ export interface TransactionalProducerConfig extends Omit<ProducerConfig, "acks"
   readonly acks?: "all"
   readonly idempotent?: true
 }
+
+/** Where reading starts if there is no offset yet. */
+export type Reset = "earliest" | "latest" | { readonly timestamp: number }
+
+/** Reading ends before the first record with this time or offset, and at the latest at the present end. */
+export type Until = "latest" | { readonly timestamp: number } | { readonly offset: bigint }
 
 export interface ConsumerConfig<T extends ReadTopic = string> {
   /** Names or typed topics. The records of a typed topic are decoded. Partitions that are added later are read too. */

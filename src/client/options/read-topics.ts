@@ -1,9 +1,7 @@
-/** Checks the option `topics` of consumers and queues, which has names or typed topics, and derives their types. */
+/** Checks the option `topics` of consumers and queues, which has names or typed topics. */
 import { inspect } from "node:util"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { Bytes, ConsumerRecord } from "../record.js"
 import { ConfigError } from "../errors.js"
-import type { Bytes } from "../producer/producer-batch.js"
-import type { Topic } from "../typed/topic.js"
 
 /** A typed topic. */
 export interface DecodingTopic<R = unknown> {
@@ -12,19 +10,6 @@ export interface DecodingTopic<R = unknown> {
 }
 
 export type ReadTopic = string | DecodingTopic
-
-type Decoded<T> = T extends DecodingTopic<infer R> ? R : ConsumerRecord
-// biome-ignore lint/suspicious/noExplicitAny: a topic is invariant in the types of its codecs
-type NameOf<T> = T extends string ? T : T extends Topic<any, any, any, any, infer Name> ? Name : string
-
-/** The records of these topics. If their types differ, `topic` tells them apart. */
-export type RecordOf<T, All = T> = [All] extends [string]
-  ? ConsumerRecord
-  : T extends unknown
-    ? [All] extends [T]
-      ? Decoded<T>
-      : Decoded<T> & { readonly topic: NameOf<T> }
-    : never
 
 /** The type of the keys or values that a program sends to a topic. */
 export type Sent<T, Part extends "key" | "value"> = T extends { encode(record: infer R): unknown }

@@ -6,8 +6,9 @@
  */
 import { closestName } from "../../core/base/closest-name.js"
 import { ConfigError } from "../errors.js"
-import { callOf } from "../handlers/call.js"
 
+/** The key of the `Call` in the context of a handler, for wrappers such as `once` of `ottla/postgres`. */
+export const handlerCall: unique symbol = Symbol.for("ottla.handlerCall")
 /** A handler may pass its context on for its `signal`. */
 const contextNames: readonly string[] = ["attempt", "later"]
 
@@ -33,7 +34,7 @@ export function unknownOptionIn(
   if ("signal" in known && signal !== undefined && signal !== null && typeof signal.addEventListener !== "function")
     return "signal: it is not an AbortSignal. Of a controller, pass controller.signal"
   for (const name of Object.keys(given)) {
-    if (contextNames.includes(name) && callOf(given) !== undefined) continue
+    if (contextNames.includes(name) && handlerCall in given) continue
     if (Object.hasOwn(known, name) || given[name as keyof object] === undefined || ignored.includes(name)) continue
     const closest = closestName(name, Object.keys(known))
     return `${name}: ${of} has no such option. ${closest === undefined ? "" : `Did you mean ${closest}? `}${listOf(known)}`

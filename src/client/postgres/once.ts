@@ -7,6 +7,7 @@ import { Positions, type PositionsParts } from "./positions.js"
 import { SlowCalls } from "./slow-calls.js"
 import type { Names } from "./tables.js"
 import type { Transactions } from "./transactions.js"
+import type { RunWithPartitions } from "../consumer/group/run-partitions.js"
 
 export type OnceHandler<R, Tx, Context = HandlerContext, Result = unknown> = (
   record: R,
@@ -110,7 +111,7 @@ export class Once {
   }
 
   /** A queue has no positions, and a consumer with several stores follows the first one. */
-  #positionsOf({ group, partitions }: RunOfCalls): Positions | undefined {
+  #positionsOf({ group, partitions }: RunOfCalls & Partial<RunWithPartitions>): Positions | undefined {
     if (partitions === undefined) return undefined
     const watcher = (partitions.watcher ??= new Positions(this.parts, group, partitions))
     return watcher instanceof Positions && watcher.parts === this.parts ? watcher : undefined

@@ -1,7 +1,7 @@
 /** Calculates the ids under which `ottla_handled` remembers a record. They are part of the stored format. */
 import { createHash } from "node:crypto"
 import { headerPrefix } from "../consumer/group/failed-records.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 import { lastingIdOf } from "../producer/event-ids.js"
 
 interface ReadRecord {

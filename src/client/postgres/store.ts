@@ -1,5 +1,5 @@
 /** Joins a client and a database, and creates their outboxes, relays and handlers. */
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 import type { ClientCore } from "../core.js"
 import type { Duration } from "../options/duration.js"
 import { ConfigError } from "../errors.js"

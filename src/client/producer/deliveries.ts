@@ -5,7 +5,7 @@
  */
 import { ClientError, copyOf, type SendResult, type Stored } from "../errors.js"
 import type { PartitionQueue } from "./partition-queue.js"
-import type { RecordMetadata } from "./producer.js"
+import type { RecordMetadata } from "../record.js"
 import type { Delivery } from "./producer-batch.js"
 
 /** The results of many records, each at the index of its record. */

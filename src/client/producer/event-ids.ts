@@ -6,10 +6,9 @@
  */
 import { hash } from "node:crypto"
 import type { Env } from "../../core/env/env.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import { type Bytes, type ConsumerRecord, type Header, listOf } from "../record.js"
 import { Base64Value } from "./base64-value.js"
-import type { ProducerRecord } from "./producer.js"
-import { type Bytes, type Header, listOf } from "./producer-batch.js"
+import type { ProducerRecord } from "../producer-record.js"
 import { detailsOf } from "./record-problems.js"
 
 const eventIdHeader = "ottla-event-id"

@@ -7,7 +7,7 @@
 import type { Env } from "../../core/env/env.js"
 import { type AcrossPartitions, acrossWaitOf } from "../consumer/batch-wait.js"
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 import { durationOption } from "../options/options.js"
 import { ClosedError, ConfigError, TransactionError } from "../errors.js"
 import { Handlers } from "../handlers/handlers.js"

@@ -3,8 +3,8 @@ import { inspect } from "node:util"
 import { priorityHeader, tenantBytesMax, tenantHeader } from "../../core/protocol/job-headers.js"
 import { notBeforeHeader } from "../../core/protocol/not-before.js"
 import { durationMs } from "../options/duration.js"
-import type { ProducerRecord } from "./producer.js"
-import { listOf } from "./producer-batch.js"
+import type { ProducerRecord } from "../producer-record.js"
+import { listOf } from "../record.js"
 
 export const isDelayed = ({ notBefore, delay }: ProducerRecord): boolean =>
   notBefore !== undefined || delay !== undefined

@@ -10,17 +10,7 @@ import { compress } from "../../core/protocol/compression/compression.js"
 import { recordsOf, sealBatch, setHeader } from "../../core/protocol/record-batch.js"
 import { sequencePlus } from "../../core/protocol/sequences.js"
 import { Base64Value } from "./base64-value.js"
-
-export type Bytes = string | Uint8Array | null | undefined
-export type HeaderValue = string | Uint8Array | null
-
-export interface Header {
-  readonly key: string
-  readonly value: HeaderValue
-}
-
-/** Headers by name, where a name may have several values, or as a list with a fixed order. */
-export type Headers = Readonly<Record<string, HeaderValue | readonly HeaderValue[]>> | readonly Header[]
+import { type Bytes, type Header, type Headers, listOf } from "../record.js"
 
 /**
  * Called once per record: with the offset of the first record of the batch and the index of this one, or with the
@@ -33,17 +23,6 @@ export interface Delivery {
   addedTo?(batch: ProducerBatch): void
   /** The caller no longer waits for the record. */
   readonly isGivenUp?: boolean
-}
-
-const isList = (headers: Headers): headers is readonly Header[] => Array.isArray(headers)
-
-export function listOf(headers: Headers): readonly Header[] {
-  if (isList(headers)) return headers
-  return Object.entries(headers).flatMap(([key, value]): Header[] =>
-    typeof value === "object" && value !== null && !(value instanceof Uint8Array)
-      ? value.map((each) => ({ key, value: each }))
-      : [{ key, value }],
-  )
 }
 
 const byteLength = (bytes: string | Uint8Array): number => (typeof bytes === "string" ? utf8Bytes(bytes) : bytes.length)

@@ -7,7 +7,8 @@ import type { ClientError } from "../errors.js"
 import type { ClientOptions, ProducerConfig } from "../options/options.js"
 import { partitionOfKey } from "../../core/base/murmur2.js"
 import { type SendEvent, unobserved } from "../tracing/observer.js"
-import type { Producer, ProducerRecord } from "./producer.js"
+import type { Producer } from "./producer.js"
+import type { ProducerRecord } from "../producer-record.js"
 
 interface Story extends BrokerWorldOptions {
   readonly client?: ClientOptions

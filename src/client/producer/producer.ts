@@ -31,7 +31,8 @@ import {
 } from "./deliveries.js"
 import { KeylessTurn } from "./keyless-turn.js"
 import type { PartitionQueue, ReportedLog } from "./partition-queue.js"
-import { type Bytes, type Headers, ProducerBatch } from "./producer-batch.js"
+import { ProducerBatch } from "./producer-batch.js"
+import type { RecordMetadata } from "../record.js"
 import { problemOf } from "./record-problems.js"
 import { Sender, type SenderEvents, type SenderOptions } from "./sender.js"
 import type { SenderTransactions } from "./sender-transactions.js"
@@ -42,31 +43,7 @@ import type { Tracing } from "../tracing/tracing.js"
 import { TracedDelivery } from "../tracing/traced-delivery.js"
 import { refuseUnknownOptions, unknownOptionIn } from "../options/unknown-options.js"
 import { snapshotOfRecord } from "./snapshot.js"
-
-export interface ProducerRecord {
-  readonly topic: string
-  readonly key?: Bytes
-  /** null: a tombstone. */
-  readonly value: string | Uint8Array | null
-  readonly headers?: Headers
-  /**
-   * Default: chosen by the hash of the key, as in Kafka's Java client. Records without a key go to the partitions in
-   * turn, about 16 KiB or one batch to each.
-   */
-  readonly partition?: number
-  /** Milliseconds since 1970. Default: now. */
-  readonly timestamp?: number
-  /** Queues do not get the record before this time, in milliseconds since 1970. Consumers get it at once. */
-  readonly notBefore?: number | Date | undefined
-  /** Like `notBefore`, counted from now: "10m", or milliseconds. */
-  readonly delay?: Duration | undefined
-  /** In a queue with `priorities`, jobs with lower numbers start first. Default: 0. */
-  readonly priority?: number | undefined
-  /** In a queue with `priorities`, the tenants of one priority take turns. */
-  readonly tenant?: string | undefined
-  /** A record that was read is refused. Pick its `key`, `value` and `headers`. */
-  readonly offset?: never
-}
+import type { ProducerRecord } from "../producer-record.js"
 
 /** The key of a field of records that is not exported from the package. */
 export const partitioner: unique symbol = Symbol("partitioner")
@@ -77,13 +54,6 @@ export interface PartitionedRecord extends ProducerRecord {
    * usual rule applies. If it throws, the record fails.
    */
   readonly [partitioner]?: (topic: TopicView) => number | undefined
-}
-
-export interface RecordMetadata {
-  readonly topic: string
-  readonly partition: number
-  readonly offset: bigint
-  readonly timestamp: number
 }
 
 export interface ProducerOptions extends SenderOptions {

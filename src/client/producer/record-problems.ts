@@ -6,18 +6,8 @@
 import { problemOfTimeUnit, secondsMin } from "../options/time-unit.js"
 import { Base64Value } from "./base64-value.js"
 import { hasJobFields, problemOfJobFields } from "./job-fields.js"
-import type { ProducerRecord } from "./producer.js"
+import { anyTime, type AnyTimeRecord, type ProducerRecord } from "../producer-record.js"
 import { isUnicode } from "../../core/schema/typed/inputs.js"
-
-/**
- * The key of a field of records that is not exported from the package. The unit of their times is not checked, because
- * Ottla copies these from a stored record or its clock, or follows the rules of another program's API.
- */
-export const anyTime: unique symbol = Symbol.for("ottla.anyTime")
-
-export interface AnyTimeRecord extends ProducerRecord {
-  readonly [anyTime]?: true
-}
 
 /** Returns a message that names the field and its allowed values. Undefined: the record is valid. */
 export function problemOf(record: AnyTimeRecord): string | undefined {

@@ -1,8 +1,8 @@
 /** Copies what a program has passed to a send that must wait, because the program may reuse it after the call. */
 import { types } from "node:util"
 import { schemaDepthMax } from "../../core/schema/format.js"
-import type { ProducerRecord } from "./producer.js"
-import { listOf } from "./producer-batch.js"
+import type { ProducerRecord } from "../producer-record.js"
+import { listOf } from "../record.js"
 
 const bytesOf = <T>(given: T): T | Buffer => (given instanceof Uint8Array ? Buffer.from(given) : given)
 

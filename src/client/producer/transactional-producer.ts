@@ -18,7 +18,7 @@ import { Producer, type ProducerOptions } from "./producer.js"
 import type { ProducerControl } from "./sender-transactions.js"
 import { asTransactionError, OpenTransaction, type Transaction, withStored } from "./transaction.js"
 import { type TransactionRequestOptions, TransactionRequests } from "./transaction-requests.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 
 export interface TransactionalProducerOptions extends ProducerOptions, TransactionRequestOptions {
   readonly metadataMaxAgeMs: number

@@ -4,7 +4,8 @@ import { isLong } from "../../../verify/harness/series.js"
 import { type BrokerWorld, inBrokerWorld } from "../../programs/node/fixtures/broker-world.js"
 import { ClientCore } from "../core.js"
 import type { ProducerConfig } from "../options/options.js"
-import type { Producer, ProducerRecord } from "./producer.js"
+import type { Producer } from "./producer.js"
+import type { ProducerRecord } from "../producer-record.js"
 
 const inWorld = (config: ProducerConfig, story: (t: BrokerWorld, producer: Producer) => Promise<void>): Promise<void> =>
   inBrokerWorld(async (t) => {

@@ -7,7 +7,7 @@
  * advances: `isFull` then tells the producer to refuse further calls.
  */
 import type { QueuedDelivery } from "./deliveries.js"
-import type { ProducerRecord } from "./producer.js"
+import type { ProducerRecord } from "../producer-record.js"
 
 interface Waiting {
   readonly record: ProducerRecord

@@ -8,7 +8,7 @@ import { attributeBits, batchAttributes, batchLastOffset, isControlBatch } from 
 import { DecompressError } from "../../core/protocol/compression/compression.js"
 import { batchEnd, hasValidChecksum, recordsOf } from "../../core/protocol/record-batch.js"
 import { beyondBudgetText } from "../../core/protocol/record-outline.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 import { ClientError } from "../errors.js"
 
 export interface AcquiredRange {

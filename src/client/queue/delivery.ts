@@ -1,6 +1,6 @@
 /** A record that a queue has received, with the methods that tell the broker what has happened to it. */
 import type { Env } from "../../core/env/env.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 import { durationMs } from "../options/duration.js"
 import { ClientError, ConfigError } from "../errors.js"
 import { Ack, type AckListener, type Lock, LockLostError } from "./lock.js"

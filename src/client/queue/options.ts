@@ -1,7 +1,7 @@
 /** The options of queues. Checks those of `client.queue` and adds the defaults. */
 import { inspect } from "node:util"
 import type { RetryOptions } from "../consumer/group/failed-records.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 import type { Duration } from "../options/duration.js"
 import { ConfigError } from "../errors.js"
 import { durationOption, limitOption } from "../options/options.js"

@@ -14,7 +14,7 @@ import type { Admin } from "../admin/admin.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
 import { FailedRecords, isTooLarge } from "../consumer/group/failed-records.js"
 import { causesOf, textOf } from "../consumer/group/failure-text.js"
-import { ClientError, ConfigError } from "../errors.js"
+import { ClientError, CodecError, ConfigError } from "../errors.js"
 import {
   beginsRun,
   type Excuse,
@@ -29,7 +29,6 @@ import { durationOption, limitOption, numberOption } from "../options/options.js
 import type { Producer } from "../producer/producer.js"
 import { LoopTurn } from "../progress/loop-turn.js"
 import { StuckRecords } from "../progress/stuck-records.js"
-import { CodecError } from "../typed/topic.js"
 import { deadLetterTopicOf } from "./dead-letters.js"
 import type { QueueDefiner } from "./define-queue.js"
 import type { LockedRecord } from "./delivery.js"

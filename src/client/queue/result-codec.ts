@@ -1,11 +1,11 @@
 /** Converts the results of jobs with the codec of the option `results`. */
 import { inspect } from "node:util"
 import { resultBytesMax, resultsTopicOf } from "../../core/config/results-topics.js"
-import type { ConsumerRecord } from "../consumer/record.js"
-import { ConfigError } from "../errors.js"
+import type { ConsumerRecord } from "../record.js"
+import { CodecError, ConfigError } from "../errors.js"
 import { thrownText } from "../thrown-text.js"
 import { type Codec, json, type TopicCodec } from "../typed/codecs.js"
-import { CodecError, inTopic, isNotAboutRecord } from "../typed/topic.js"
+import { inTopic, isNotAboutRecord } from "../typed/topic.js"
 
 export class ResultCodec {
   readonly #codec: TopicCodec<unknown, unknown>

@@ -7,7 +7,7 @@
 import { zeroUuid } from "../../core/base/ids.js"
 import { metadata } from "../../core/protocol/messages/metadata.js"
 import type { Cluster } from "../cluster/cluster.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 import { retryTopicOf } from "../../core/config/letter-topics.js"
 import { type Place, redrivenOf } from "../../core/protocol/job-headers.js"
 

@@ -12,7 +12,7 @@ import { notBeforeHeader, parseNotBefore } from "../../core/protocol/not-before.
 import { contentBytesOf } from "../../core/protocol/record-outline.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 import { ClientError, ClosedError } from "../errors.js"
 import { type AcquiredRange, readAcquired } from "./acquired-records.js"
 import { LockedRecord } from "./delivery.js"

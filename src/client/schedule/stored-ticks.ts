@@ -4,7 +4,7 @@
  * A schedule is a name with a topic. Its key is the name, unless the schedule of another topic has that key.
  */
 import { readable } from "../admin/diagnosis/inquirer.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 import type { ClientCore } from "../core.js"
 import { untraced, withoutWaiting } from "../options/options.js"
 import type { ListedSchedule } from "./listed-schedule.js"

@@ -11,7 +11,7 @@ import type { Consumer } from "../consumer/consumer.js"
 import type { ClientCore } from "../core.js"
 import { ConnectionError, TimeoutError } from "../errors.js"
 import { untraced } from "../options/options.js"
-import type { ProducerRecord } from "../producer/producer.js"
+import type { ProducerRecord } from "../producer-record.js"
 import type { TransactionalProducer } from "../producer/transactional-producer.js"
 import { createTopicFor } from "../queue/letter-topic.js"
 import {

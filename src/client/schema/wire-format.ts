@@ -1,5 +1,5 @@
 /** Reads and writes the id of a schema in a record, as Confluent's serializers do. */
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 
 export type RecordHeaders = ConsumerRecord["headers"]
 

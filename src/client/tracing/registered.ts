@@ -13,7 +13,7 @@ import type {
   TracerProvider,
 } from "@opentelemetry/api"
 import { Buffer } from "node:buffer"
-import type { Header } from "../producer/producer-batch.js"
+import type { Header } from "../record.js"
 
 interface Registered {
   readonly trace?: TracerProvider

@@ -5,13 +5,11 @@
  * the published types must not need `@opentelemetry/api`.
  */
 import type { Clock } from "../../core/env/env.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import { type ConsumerRecord, listOf } from "../record.js"
 import { ClosedError } from "../errors.js"
-import { listOf } from "../producer/producer-batch.js"
-import type { ProducerRecord } from "../producer/producer.js"
+import { anyTime, type AnyTimeRecord, type ProducerRecord } from "../producer-record.js"
 import { Operation, type OperationStart } from "./operation.js"
 import { activeContext, contextOf, headersOf, registered, rootContext, spanOf, withSpan } from "./registered.js"
-import { anyTime, type AnyTimeRecord } from "../producer/record-problems.js"
 
 /** The SDK's default limit. */
 const linksMax = 128

@@ -5,7 +5,8 @@ import { inBrokerWorld, type BrokerWorld } from "../../programs/node/fixtures/br
 import { bytes, type Codec, json, string } from "./codecs.js"
 import { ClientCore } from "../core.js"
 import type { StandardSchema } from "./standard-schema.js"
-import { CodecError, type Topic, topic, type TypedProducerRecord, type TypedRecord } from "./topic.js"
+import { type Topic, topic, type TypedProducerRecord, type TypedRecord } from "./topic.js"
+import { CodecError } from "../errors.js"
 
 interface Order {
   readonly id: number

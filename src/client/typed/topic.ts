@@ -2,15 +2,15 @@
 import { type Abortable, onlySignal } from "../abort.js"
 import type { Codec, CodecContext, TopicCodec } from "./codecs.js"
 import type { RecordReader } from "../consumer/record-reader.js"
-import type { ConsumerRecord } from "../consumer/record.js"
-import { ClientError, ConfigError, copyOf, notStored, advising } from "../errors.js"
-import type { Headers } from "../producer/producer-batch.js"
-import type { ProducerRecord, RecordMetadata } from "../producer/producer.js"
+import type { ConsumerRecord, Headers, RecordMetadata } from "../record.js"
+import { advising, ClientError, CodecError, ConfigError, copyOf, notStored } from "../errors.js"
+import type { ProducerRecord } from "../producer-record.js"
 import { detailsOf, problemOfShape } from "../producer/record-problems.js"
 import { SchemaOptionError, SchemaRegistryError } from "../schema/errors.js"
 import { forKeys } from "./codec-origins.js"
 import { refuseUnknownOptions, unknownOptionIn } from "../options/unknown-options.js"
 import { snapshotOf } from "../producer/snapshot.js"
+import type { DecodingTopic } from "../options/read-topics.js"
 
 /**
  * `K` and `V` are the types that are read. `SentK` and `SentV` are the types that are sent, if a codec accepts other
@@ -32,22 +32,6 @@ export interface TypedProducerRecord<K, V> extends Omit<ProducerRecord, "topic" 
   /** null: a tombstone. undefined is refused. */
   readonly value: V | null
   readonly headers?: Headers
-}
-
-/**
- * A key or value that cannot be encoded or decoded. To skip a record that cannot be decoded, seek to the offset after
- * it.
- */
-export class CodecError extends ClientError {
-  override name = "CodecError"
-  constructor(
-    message: string,
-    cause: unknown,
-    /** The record that was read. Undefined if the record was to be sent. */
-    readonly record?: ConsumerRecord,
-  ) {
-    super("INVALID_RECORD", message, false, cause)
-  }
 }
 
 type Coded = ProducerRecord["value"]
@@ -273,3 +257,17 @@ function returnTo(consumer: RecordReader, { topic, partition, offset }: Consumer
 }
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
+
+type Decoded<T> = T extends DecodingTopic<infer R> ? R : ConsumerRecord
+
+// biome-ignore lint/suspicious/noExplicitAny: a topic is invariant in the types of its codecs
+type NameOf<T> = T extends string ? T : T extends Topic<any, any, any, any, infer Name> ? Name : string
+
+/** The records of these topics. If their types differ, `topic` tells them apart. */
+export type RecordOf<T, All = T> = [All] extends [string]
+  ? ConsumerRecord
+  : T extends unknown
+    ? [All] extends [T]
+      ? Decoded<T>
+      : Decoded<T> & { readonly topic: NameOf<T> }
+    : never

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { loadLanguages } from "../../client/schema/languages.js"
 import { linesOf } from "../../services/gateway/records/read-routes.js"
 import { SchemaRecords } from "../../services/gateway/records/schema-records.js"

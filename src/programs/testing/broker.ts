@@ -5,11 +5,12 @@
  * complete server code (`cluster.ts`) on simulated machines. `createBroker` runs them in real time, unless the test
  * moves the clock itself; `simulate` runs them in virtual time.
  */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord, RecordMetadata } from "../../client/record.js"
 import { ClientCore } from "../../client/core.js"
 import { ClosedError, ConfigError, notStored } from "../../client/errors.js"
 import type { ClientOptions, ProducerConfig, TransactionalProducerConfig } from "../../client/options/options.js"
-import type { Producer, ProducerRecord, RecordMetadata } from "../../client/producer/producer.js"
+import type { Producer } from "../../client/producer/producer.js"
+import type { ProducerRecord } from "../../client/producer-record.js"
 import type { TransactionalProducer } from "../../client/producer/transactional-producer.js"
 import { type DecodingTopic, nameOfTopic, type ReadTopic } from "../../client/options/read-topics.js"
 import type { Topic, TypedProducerRecord } from "../../client/typed/topic.js"

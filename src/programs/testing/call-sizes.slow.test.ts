@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { inScene, type Scene } from "./fixtures/reader-scene.js"
 import { readers } from "./fixtures/readers.js"
 

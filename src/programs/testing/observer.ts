@@ -4,7 +4,7 @@
  * Has one connection for each broker, and reads topics, end offsets and records, committed or not. Creating topics is
  * its only change. `group-state.ts` does the same for groups.
  */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { BrokerError, ClientError } from "../../client/errors.js"
 import { type Network, NetworkError } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"

@@ -1,6 +1,6 @@
 /** Declares what the executor of SQL needs from its caller and from a query service, and what it reports. */
 import type { Admin } from "../../client/admin/admin.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import type { ClientCore } from "../../client/core.js"
 import type { Env } from "../../core/env/env.js"
 import type { Definition, TopicSchemas } from "../../streams/sql/definitions.js"

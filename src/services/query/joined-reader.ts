@@ -1,6 +1,6 @@
 /** Reads the sources of a push query that joins streams with tables, in the order in which a saved query does. */
 import type { Position } from "../../client/admin/positions.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import type { Writer } from "../../streams/plan/graph.js"
 import { Arrivals } from "../../streams/runtime/arrivals.js"
 import type { LocalQuery } from "../../streams/sql/local-query.js"

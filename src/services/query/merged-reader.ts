@@ -1,6 +1,6 @@
 /** Reads all partitions of several topics without a group, and merges their earlier records by time. */
 import { type LocatedPartition, locate, type Position } from "../../client/admin/positions.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import type { Admin } from "../../client/admin/admin.js"
 import { inBackground } from "../../client/background.js"
 import type { Consumer } from "../../client/consumer/consumer.js"

@@ -1,6 +1,6 @@
 /** Shows the records of a topic for PRINT, without a definition. */
 import { isUtf8 } from "node:buffer"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { ClientError } from "../../client/errors.js"
 import type { SchemaReader } from "../../client/schema/reader.js"
 import { lastHeader, schemaHeaderNames } from "../../client/schema/wire-format.js"

@@ -1,6 +1,6 @@
 /** Runs a push or a pull query with the caller's connection, or on the rows of the service's store. */
 import type { Position } from "../../client/admin/positions.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { ClientError } from "../../client/errors.js"
 import { aggregateFunctions } from "../../streams/sql/aggregates.js"
 import { LocalQuery } from "../../streams/sql/local-query.js"

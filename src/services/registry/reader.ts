@@ -4,7 +4,7 @@
  * A missing topic is an empty registry. Records that cannot be read are logged and skipped. If the topic has lost
  * records that were read, as in a fail-back, the state is built again.
  */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { BrokerError, UnreadableError } from "../../client/errors.js"
 import { earliestTimestamp, type Lookup } from "../../client/cluster/lookup.js"
 import type { Env } from "../../core/env/env.js"

@@ -4,11 +4,10 @@
  * It commits after each record, and processes the records of internal topics before the next input.
  */
 import { configureTopics } from "../../core/assignment/streams-topology.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import { type Bytes, type ConsumerRecord, listOf } from "../../client/record.js"
 import { type Duration, durationMs, optionMs } from "../../client/options/duration.js"
 import { ConfigError } from "../../client/errors.js"
 import { partitionOfKey } from "../../core/base/murmur2.js"
-import { type Bytes, listOf } from "../../client/producer/producer-batch.js"
 import type { Topic, TypedProducerRecord, TypedRecord } from "../../client/typed/topic.js"
 import type { Timers } from "../../core/env/env.js"
 import { checkOptions, wholeNumber } from "../dsl/options.js"

@@ -1,8 +1,7 @@
 /** Declares what a task needs from the application or the test driver that runs it. */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord, Header } from "../../client/record.js"
 import type { RecordInWork } from "../../client/progress/stuck-records.js"
 import type { ClientError } from "../../client/errors.js"
-import type { Header } from "../../client/producer/producer-batch.js"
 import type { Logger, Timer } from "../../core/env/env.js"
 import type { ErrorPolicy } from "../errors.js"
 import type { Binary } from "../binary.js"

@@ -1,5 +1,5 @@
 /** Copies the content of a source record for a later dead letter. Strings keep no larger buffer in memory. */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { type Binary, binaryOfBytes, bytesOf } from "../binary.js"
 
 /** Memory of a key and a value beside their bytes. */

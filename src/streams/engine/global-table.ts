@@ -1,5 +1,5 @@
 /** Applies the records of a topic to the store of a global table. */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import type { ErrorPolicy } from "../errors.js"
 import type { GlobalTablePlan } from "../plan/plan.js"
 import type { ByteStore } from "../state/byte-store.js"

@@ -5,7 +5,7 @@
  * A function that returns no promise costs no queue. Results of promises are passed on only by `advance`, so all other
  * operators stay synchronous.
  */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import type { RecordInWork } from "../../client/progress/stuck-records.js"
 import type { Timer } from "../../core/env/env.js"
 import { backoffMs } from "../../core/env/waiting.js"

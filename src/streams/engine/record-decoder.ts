@@ -1,6 +1,6 @@
 /** Decodes the records of a source topic, and finds their time. */
 import type { TopicCodec } from "../../client/typed/codecs.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { inTopic } from "../../client/typed/topic.js"
 import type { Failure } from "../errors.js"
 import type { TimestampExtractor, TopicUse } from "../plan/graph.js"

@@ -1,5 +1,5 @@
 /** Buffers the fetched records of one topic of a task, and decodes the next one. */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { type RecordDecoder, Refused } from "./record-decoder.js"
 import type { Message, Step } from "./step.js"
 

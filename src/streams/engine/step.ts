@@ -1,6 +1,5 @@
 /** One operator in one task: passes records on, and gives the operator its stores, times and timers. */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
-import type { Header } from "../../client/producer/producer-batch.js"
+import type { ConsumerRecord, Header } from "../../client/record.js"
 import type { Failure } from "../errors.js"
 import type { GraphNode } from "../plan/graph.js"
 import type { DropReason, OperatorCounts } from "./counts.js"

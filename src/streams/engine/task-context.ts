@@ -1,5 +1,5 @@
 /** What the operators of one task share: stores, times, caches, timers, and the record in work. */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { murmur2 } from "../../core/base/murmur2.js"
 import { bytesOf } from "../binary.js"
 import { type AtStop, type ErrorPolicy, type Failure, TopologyError } from "../errors.js"

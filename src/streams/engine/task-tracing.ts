@@ -1,6 +1,6 @@
 /** Keeps the span of an input record open until its asynchronous functions have ended, and runs delayed work in it. */
 import { Buffer } from "node:buffer"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import type { Operation } from "../../client/tracing/operation.js"
 import { contextOf, inContext } from "../../client/tracing/registered.js"
 import type { Tracing } from "../../client/tracing/tracing.js"

@@ -1,6 +1,6 @@
 /** Reads what an application has left at the brokers: its offsets, its members, and records of its internal topics. */
 import type { Admin } from "../../client/admin/admin.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import type { ClientCore } from "../../client/core.js"
 import { within } from "../../core/env/waiting.js"
 import { decodeCommitMetadata } from "../engine/commit-metadata.js"

@@ -4,7 +4,7 @@
  * Other bytes go to other partitions. A schema that lacks only a comment has another id, and so other bytes.
  */
 import { jsonCodecs, registryCodecs } from "../../client/typed/codec-origins.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { SchemaRegistryError } from "../../client/schema/errors.js"
 import { idInPrefix } from "../../client/schema/wire-format.js"
 import { inTopic, isNotAboutRecord } from "../../client/typed/topic.js"

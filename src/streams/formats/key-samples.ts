@@ -5,7 +5,7 @@
  * producers.
  */
 import { createHash } from "node:crypto"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { isRegistryUnavailable } from "../../client/schema/errors.js"
 import type { TopicCodec } from "../../client/typed/codecs.js"
 import { inTopic } from "../../client/typed/topic.js"

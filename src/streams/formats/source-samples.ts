@@ -3,7 +3,7 @@
  *
  * What cannot be read in time is left out: the application reports such a problem when it reads the topic.
  */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { withoutWaiting } from "../../client/options/options.js"
 import { within } from "../../core/env/waiting.js"
 import type { Plan } from "../plan/plan.js"

@@ -4,7 +4,7 @@
  * The topology gives it the codec of the program. The start of the application gives it the format of its bytes.
  */
 import { jsonCodecs, registryCodecs } from "../../client/typed/codec-origins.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { inTopic } from "../../client/typed/topic.js"
 import type { BinaryCodec } from "../codecs.js"
 import { defaultCodec } from "../default-codec.js"

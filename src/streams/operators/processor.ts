@@ -1,6 +1,6 @@
 /** Runs a processor that a user has written: a function per record, stores, and functions that run at intervals. */
 import { type Duration, durationMs } from "../../client/options/duration.js"
-import type { Header } from "../../client/producer/producer-batch.js"
+import type { Header } from "../../client/record.js"
 import { type CallSettings, OrderedCalls } from "../engine/ordered-calls.js"
 import { type Message, message, type Processor, type Step } from "../engine/step.js"
 import { TopologyError } from "../errors.js"

@@ -4,7 +4,7 @@
  * The store changes at once, so streams always find the newest row. With a cache, changelog and next operators get only
  * the last update of each key, when the task flushes its caches. An observed table caches only for its changelog.
  */
-import type { Header } from "../../client/producer/producer-batch.js"
+import type { Header } from "../../client/record.js"
 import type { Binary } from "../binary.js"
 import { CopiedContent } from "../engine/copied-content.js"
 import { type Message, message, type Step } from "../engine/step.js"

@@ -1,5 +1,5 @@
 /** Declares the nodes and stores of a topology while it is built. */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import type { Processor, Step } from "../engine/step.js"
 import type { AtStop } from "../errors.js"
 import type { StoredPart } from "../formats/stored-codec.js"

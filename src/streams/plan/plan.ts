@@ -1,6 +1,6 @@
 /** Declares a topology in the form in which it runs: sub-topologies with their nodes, stores and topics. */
 import type { SubtopologyTopics } from "../../core/assignment/streams-topology.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import type { AtStop } from "../errors.js"
 import type { ByteStore } from "../state/byte-store.js"
 import type { GraphNode, Meeting, Start, StoreSpec, Writer } from "./graph.js"

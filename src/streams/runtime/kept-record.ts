@@ -3,7 +3,7 @@
  *
  * The record itself is five objects. The garbage collector would have to copy them all for each result in flight.
  */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 
 const noHeaders: ConsumerRecord["headers"] = []
 

@@ -5,13 +5,14 @@
  */
 import { inBackground } from "../../client/background.js"
 import type { OffsetToCommit } from "../../client/consumer/group/offsets.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import type { ClientCore } from "../../client/core.js"
 import { ClientError, ClosedError } from "../../client/errors.js"
 import { isolatesRecords } from "../../client/options/options.js"
 import type { QueuedDelivery } from "../../client/producer/deliveries.js"
 import type { PartitionQueue } from "../../client/producer/partition-queue.js"
-import type { Producer, ProducerRecord } from "../../client/producer/producer.js"
+import type { Producer } from "../../client/producer/producer.js"
+import { anyTime, type ProducerRecord } from "../../client/producer-record.js"
 import type { OpenTransaction } from "../../client/producer/transaction.js"
 import type { TransactionalProducer } from "../../client/producer/transactional-producer.js"
 import type { Env } from "../../core/env/env.js"
@@ -26,7 +27,6 @@ import type { TopicLimits } from "./topic-limits.js"
 import type { Topics } from "./topics.js"
 import { TracedDelivery } from "../../client/tracing/traced-delivery.js"
 import { Tracing } from "../../client/tracing/tracing.js"
-import { anyTime } from "../../client/producer/record-problems.js"
 
 export interface Origin {
   readonly operator: string

@@ -5,7 +5,7 @@
  * records would be deleted a few minutes after they are written.
  */
 import type { Admin } from "../../client/admin/admin.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { ClientError } from "../../client/errors.js"
 import { isRegistryUnavailable } from "../../client/schema/errors.js"
 import { type RecordDecoder, Refused } from "../engine/record-decoder.js"

@@ -4,7 +4,7 @@
  * Invariant: no operator runs while a commit, a recovery or a change of tasks is in progress.
  */
 import { inBackground } from "../../client/background.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { ClientError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Timer } from "../../core/env/env.js"

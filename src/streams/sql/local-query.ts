@@ -5,7 +5,7 @@
  * and changelogs are not written.
  */
 import { advising } from "../../client/errors.js"
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import type { Env } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"
 import { Topology } from "../dsl/topology.js"

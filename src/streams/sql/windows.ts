@@ -4,7 +4,7 @@
  * A pull query ends, so it waits for all records. Other queries wait for their GRACE PERIOD. EMIT FINAL has no default
  * for it: a short one drops records, and a long one delays each result.
  */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { endOfTime } from "../codecs.js"
 import { sourceNode } from "../dsl/flow.js"
 import { Stream } from "../dsl/stream.js"

@@ -4,7 +4,7 @@
  * In the local store, the key and value of the source record can stand before the time at the end. They are for a dead
  * letter. As in Kafka Streams, the changelog lacks them.
  */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../client/record.js"
 import { type Binary, BinaryReader, binaryOf, bytesOf, int32, int64, sized, textOf } from "../binary.js"
 import type { Message } from "../engine/step.js"
 

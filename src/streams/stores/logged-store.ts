@@ -3,8 +3,7 @@
  *
  * An entry has an id, from which the key of its changelog record follows, and a row: its time in 8 bytes and its value.
  */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
-import type { Header } from "../../client/producer/producer-batch.js"
+import type { ConsumerRecord, Header } from "../../client/record.js"
 import { type Binary, binaryOfBytes, int64, int64At } from "../binary.js"
 import type { BinaryCodec } from "../codecs.js"
 import type { ByteStore } from "../state/byte-store.js"

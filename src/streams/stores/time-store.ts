@@ -5,8 +5,7 @@
  * the suffix a sequence number of 4 bytes. For sessions they are the end and the start. With an index, "I", key, time,
  * suffix finds the entries of a key. Without, one lookup per distinct time does, which suits windows of a fixed size.
  */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
-import type { Header } from "../../client/producer/producer-batch.js"
+import type { ConsumerRecord, Header } from "../../client/record.js"
 import { type Binary, binaryOfBytes, bytesOf, int64, int64At, sized } from "../binary.js"
 import type { BinaryCodec } from "../codecs.js"
 import { changelogSlackMs, LoggedStore, noHeaders, rowTime, type StoreAccess, type Written } from "./logged-store.js"

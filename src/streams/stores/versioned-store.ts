@@ -7,8 +7,7 @@
  * The history ends before the settled time if that is lower, because a repartition topic mixes the backlogs of several
  * tasks. The changelog then has that time in a header, so that a restore keeps the same versions.
  */
-import type { ConsumerRecord } from "../../client/consumer/record.js"
-import type { Header } from "../../client/producer/producer-batch.js"
+import type { ConsumerRecord, Header } from "../../client/record.js"
 import { type Binary, binaryOfBytes, bytesOf, int64, int64At, keyAfter, prefixEnd, sized } from "../binary.js"
 import type { BinaryCodec } from "../codecs.js"
 import { keyAndValue, type StoredCodec } from "../formats/stored-codec.js"

@@ -1,5 +1,5 @@
 /** Stores with a value for each key and window: windows of a fixed size, and sessions. */
-import type { Header } from "../../client/producer/producer-batch.js"
+import type { Header } from "../../client/record.js"
 import { type Binary, int32, int64, int64At } from "../binary.js"
 import { type BinaryCodec, endOfTime, type Windowed } from "../codecs.js"
 import { keyAndValue, type StoredCodec } from "../formats/stored-codec.js"

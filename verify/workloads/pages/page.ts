@@ -1,5 +1,5 @@
 /** A page that follows one key. After a PositionError it takes a new position, as if it loaded its state again. */
-import type { ConsumerRecord } from "../../../src/client/consumer/record.js"
+import type { ConsumerRecord } from "../../../src/client/record.js"
 import { maxGapDefault } from "../../../src/client/follow/options.js"
 import { PositionError } from "../../../src/client/follow/position-error.js"
 import { PositionTexts } from "../../../src/client/follow/position-text.js"

@@ -6,7 +6,7 @@
  * runs too early, beyond its attempts or beyond its worker's concurrency. A delay that has begun before the first fault
  * holds through all faults. In a calm seed, each job has exactly the calls that its failures need.
  */
-import type { ConsumerRecord } from "../../../src/client/consumer/record.js"
+import type { ConsumerRecord } from "../../../src/client/record.js"
 import type { World } from "../../../src/core/sim/world.js"
 import { ViolationError } from "../../history.js"
 import type { QueueOptions } from "./options.js"

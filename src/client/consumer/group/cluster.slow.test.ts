@@ -5,7 +5,7 @@ import { type ClusterWorld, clientPort, inClusterWorld } from "../../../programs
 import { createTopics } from "../../../core/protocol/messages/create-topics.js"
 import { findCoordinator } from "../../../core/protocol/messages/find-coordinator.js"
 import { ClientCore } from "../../core.js"
-import type { ConsumerRecord } from "../record.js"
+import type { ConsumerRecord } from "../../record.js"
 import type { GroupConfig } from "./fixtures/group-world.js"
 
 const ids = [1, 2, 3]

@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { byTier, everyNth, isLong } from "../../../../verify/harness/series.js"
 import { simulate, type SimulatedWorld } from "../../../programs/testing/index.js"
-import type { ConsumerRecord } from "../record.js"
+import type { ConsumerRecord } from "../../record.js"
 import type { RunOptions } from "./run-options.js"
 
 const inWorld = async (story: (world: SimulatedWorld) => Promise<void>, partitions = 1) => {

@@ -5,7 +5,7 @@
  * has the number of such failures in `omitted`.
  */
 import type { Env } from "../../../core/env/env.js"
-import type { ConsumerRecord } from "../record.js"
+import type { ConsumerRecord } from "../../record.js"
 import { causesOf, stackOf, textOf } from "./failure-text.js"
 
 export type Place = Pick<ConsumerRecord, "topic" | "partition" | "offset">

@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import * as fc from "fast-check"
 import { seededInt } from "../../../core/protocol/testdata/random.js"
-import type { ConsumerRecord } from "../record.js"
+import type { ConsumerRecord } from "../../record.js"
 import { finishedIn, finishedText } from "./finished-records.js"
 import { type GroupConfig, type GroupWorld, inGroupWorld, type Member } from "./fixtures/group-world.js"
 

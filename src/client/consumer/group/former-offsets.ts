@@ -5,7 +5,7 @@
  */
 import type { Position } from "../position.js"
 import type { TopicPartition } from "../record-reader.js"
-import type { TopicLife } from "../topic-lives.js"
+import type { TopicLife } from "../topic-life.js"
 import { partitionKey } from "./membership.js"
 
 interface Former {

@@ -5,8 +5,13 @@
  */
 import { classicAssignorNamed, classicAssignorNames } from "../../../core/assignment/classic-assignors.js"
 import { ConfigError } from "../../errors.js"
-import { type ConsumerGroupConfig, durationOption, numberOption, type resetsAsKafka } from "../../options/options.js"
-import type { Reset } from "../position.js"
+import {
+  type ConsumerGroupConfig,
+  durationOption,
+  numberOption,
+  type Reset,
+  type resetsAsKafka,
+} from "../../options/options.js"
 import type { ReaderOptions } from "../record-reader.js"
 import { defaultAssignors } from "./default-assignors.js"
 import { builtIn, type GroupAssignor } from "./group-assignor.js"

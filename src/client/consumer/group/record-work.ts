@@ -9,22 +9,16 @@ import { Bag } from "../../../core/base/bag.js"
 import type { Clock, Env, Timer } from "../../../core/env/env.js"
 import { type Deferred, deferred, within } from "../../../core/env/waiting.js"
 import { inBackground } from "../../background.js"
-import {
-  batchMax,
-  Call,
-  excusedLine,
-  excusedPauseMs,
-  type RecordHandler,
-  type RunOfCalls,
-} from "../../handlers/call.js"
+import { batchMax, Call, excusedLine, excusedPauseMs, type RecordHandler } from "../../handlers/call.js"
 import { type Handlers, notCalled } from "../../handlers/handlers.js"
 import type { LoopTurn } from "../../progress/loop-turn.js"
 import type { RecordInWork } from "../../progress/stuck-records.js"
 import { thrownText } from "../../thrown-text.js"
 import { needsPlace } from "../open-batches.js"
 import type { Position } from "../position.js"
-import type { ConsumerRecord } from "../record.js"
+import type { ConsumerRecord } from "../../record.js"
 import type { FailedRecords } from "./failed-records.js"
+import type { RunWithPartitions } from "./run-partitions.js"
 
 export interface RecordWorkOptions {
   readonly concurrency: number
@@ -32,7 +26,7 @@ export interface RecordWorkOptions {
   readonly failures: FailedRecords
   readonly turn: LoopTurn
   readonly handlers: Handlers
-  readonly run: RunOfCalls
+  readonly run: RunWithPartitions
 }
 
 /** A partition is held at this number of unfinished records, until half of them are finished. */
@@ -102,10 +96,11 @@ interface PartitionWork {
 }
 
 class RecordCall extends Call {
+  declare readonly run: RunWithPartitions
   #controllers: AbortController[] | undefined
 
   constructor(
-    run: RunOfCalls,
+    run: RunWithPartitions,
     readonly entry: Entry,
     private readonly partition: PartitionWork,
     readonly sinceMs: number,
@@ -122,7 +117,7 @@ class RecordCall extends Call {
   }
 
   isConfirmed(): Promise<boolean> {
-    return this.run.partitions!.isConfirmed(this.record)
+    return this.run.partitions.isConfirmed(this.record)
   }
 
   override get nextOffset(): number {

@@ -3,6 +3,12 @@ import type { Admin } from "../../admin/admin.js"
 import type { Cluster } from "../../cluster/cluster.js"
 import type { TopicPartition } from "../record-reader.js"
 import type { Assigned, Processed } from "./processed.js"
+import type { RunOfCalls } from "../../handlers/call.js"
+
+/** What all calls of a run of a consumer share. The run of a queue has no partitions. */
+export interface RunWithPartitions extends RunOfCalls {
+  readonly partitions: RunPartitions
+}
 
 export interface RunWatcher {
   /** Called before the run ends at its `until`. It may move positions back, and must not reject. */

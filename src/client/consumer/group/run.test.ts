@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { committedOffset } from "../../../programs/node/fixtures/group-member.js"
 import { seededInt } from "../../../core/protocol/testdata/random.js"
-import type { ConsumerRecord } from "../record.js"
+import type { ConsumerRecord } from "../../record.js"
 import { type GroupConfig, type GroupWorld, inGroupWorld } from "./fixtures/group-world.js"
 
 const committed = async (t: GroupWorld, partition = 0) =>

@@ -5,20 +5,20 @@
 import type { Env } from "../../../core/env/env.js"
 import { deferred } from "../../../core/env/waiting.js"
 import { ClosedError, UnreadableError } from "../../errors.js"
-import { beginsRun, type RecordHandler, type RunOfCalls } from "../../handlers/call.js"
+import { beginsRun, type RecordHandler } from "../../handlers/call.js"
 import { Handlers, type HandlersOptions, stopMsDefault } from "../../handlers/handlers.js"
 import type { Producer } from "../../producer/producer.js"
 import type { LoopTurn } from "../../progress/loop-turn.js"
 import type { Fetcher } from "../fetcher.js"
 import type { Position } from "../position.js"
-import type { ConsumerRecord } from "../record.js"
+import type { ConsumerRecord } from "../../record.js"
 import type { Taken } from "../record-reader.js"
 import type { Activity } from "./activity.js"
 import type { Commits } from "./commits.js"
 import { FailedRecords } from "./failed-records.js"
 import { RecordWork } from "./record-work.js"
 import type { CheckedRunOptions } from "./run-options.js"
-import { type PartitionsHost, RunPartitions } from "./run-partitions.js"
+import { type PartitionsHost, RunPartitions, type RunWithPartitions } from "./run-partitions.js"
 
 export interface RunParts extends PartitionsHost {
   readonly env: Env
@@ -47,7 +47,7 @@ export class ConsumerRun {
   readonly handlers: Handlers
   readonly #failures: FailedRecords
   readonly #work: RecordWork
-  readonly #ofCalls: Required<RunOfCalls>
+  readonly #ofCalls: RunWithPartitions
   readonly #stopping = new AbortController()
   readonly #ended = deferred()
   /** What has ended the run, if it is an error. */
@@ -68,7 +68,7 @@ export class ConsumerRun {
       timeoutMs,
       onRegistryAway: (record, error) => failures.warn("a record waits for the schema registry", record, error, {}),
     })
-    const run: Required<RunOfCalls> = {
+    const run: RunWithPartitions = {
       group,
       partitions: new RunPartitions(parts, group),
       memberId: parts.memberId,

@@ -2,7 +2,7 @@
 import { kafkaLetterReasons } from "../../../core/config/kafka-letters.js"
 import type { Admin } from "../../admin/admin.js"
 import { headerPrefix } from "../../consumer/group/failed-records.js"
-import type { ConsumerRecord } from "../../consumer/record.js"
+import type { ConsumerRecord } from "../../record.js"
 import type { ClientCore } from "../../core.js"
 import { ClientError, ConfigError } from "../../errors.js"
 import { originOf } from "../retry-topics.js"

@@ -7,7 +7,7 @@
 import { groupBy } from "../../../core/base/group-by.js"
 import { isNotFound } from "../../admin/routing.js"
 import { headerPrefix } from "../../consumer/group/failed-records.js"
-import type { ConsumerRecord } from "../../consumer/record.js"
+import type { ConsumerRecord } from "../../record.js"
 import { untraced } from "../../options/options.js"
 import { originOf } from "../retry-topics.js"
 import { copiedLetters } from "./copied-letters.js"

@@ -6,7 +6,7 @@
  */
 import { pause } from "../../../core/env/waiting.js"
 import type { ClientError } from "../../errors.js"
-import type { ProducerRecord } from "../../producer/producer.js"
+import type { ProducerRecord } from "../../producer-record.js"
 import type { Transaction } from "../../producer/transaction.js"
 import type { TransactionalProducer } from "../../producer/transactional-producer.js"
 import { isForbidden, type LetterTopic, resultOf } from "./letters.js"

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { doubleText } from "../../../core/base/java-double.js"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { CommandError } from "../../command/errors.js"
 import { cluster } from "./cluster.js"
 import { entryLine, parseConfigs } from "./configs.js"

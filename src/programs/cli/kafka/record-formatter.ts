@@ -5,7 +5,7 @@
  */
 import { doubleText } from "../../../core/base/java-double.js"
 import { ownValue } from "../../../core/base/own-value.js"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { CommandError, OptionError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
 

@@ -6,7 +6,7 @@
  */
 import { OptionError } from "../../command/errors.js"
 import { clientProperties } from "./tool-properties.js"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import type { Io } from "../../command/io.js"
 import type { Session } from "../../command/session.js"
 import { consumerConfigOf, groupConfigOf, createsTopics } from "../../command/connection/client-properties.js"

@@ -12,7 +12,7 @@ import { producerConfigOf, createsTopics } from "../../command/connection/client
 import { numberOf, readOptions, required } from "./options.js"
 import { exceptionText, print, withCluster } from "./tool.js"
 import { stopSignals } from "../../command/run-until-stopped.js"
-import { anyTime } from "../../../client/producer/record-problems.js"
+import { anyTime } from "../../../client/producer-record.js"
 import { endWithReader } from "../../command/broken-pipe.js"
 import { CommandError } from "../../command/errors.js"
 

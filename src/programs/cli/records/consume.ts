@@ -1,7 +1,7 @@
 /** `ottla consume`, `cat` and `tail`: print the records of a topic. */
 import { once } from "node:events"
 import type { Consumer } from "../../../client/consumer/consumer.js"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import type { ConsumerConfig } from "../../../client/options/options.js"
 import type { Env } from "../../../core/env/env.js"
 import { CommandError, exitCodes, UsageError } from "../../command/errors.js"

@@ -1,5 +1,5 @@
 /** Formats records as text, with letters like those of kcat and rpk, or as JSON. */
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { UsageError } from "../../command/errors.js"
 import { jsonText } from "../output.js"
 

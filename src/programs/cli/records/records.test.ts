@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { Readable } from "node:stream"
 import { test } from "node:test"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { jsonKeys } from "../json-schema.js"
 import { keySplitter, linesOf } from "./lines.js"
 import { recordMaker } from "./produce.js"

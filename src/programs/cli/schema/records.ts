@@ -1,7 +1,7 @@
 /** Converts records between JSON and their schemas, for `ottla produce --schema` and `ottla consume --schema`. */
 import { defaultRegistry } from "../../command/default-addresses.js"
 import type { ConsumerRecord, ProducerRecord } from "../../../client/index.js"
-import type { Bytes } from "../../../client/producer/producer-batch.js"
+import type { Bytes } from "../../../client/record.js"
 import { SchemaMismatchError } from "../../../client/schema/errors.js"
 import type { SchemaReader } from "../../../client/schema/reader.js"
 import { Serde } from "../../../client/schema/serde.js"

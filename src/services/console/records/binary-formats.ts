@@ -1,6 +1,6 @@
 /** Decodes binary keys and values without a schema to JSON: integers, UUIDs, and the records of internal topics. */
 import { MalformedError, Reader } from "../../../core/base/reader.js"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import type { RecordMessage } from "../../../core/protocol/message.js"
 import { groupRecords } from "../../../core/protocol/messages/group-records.js"
 import {

@@ -1,5 +1,5 @@
 /** Limits the work on one record. It runs without a pause on the thread of the broker. */
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { bytesOf } from "./chunk.js"
 
 /**

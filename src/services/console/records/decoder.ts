@@ -1,6 +1,6 @@
 /** Converts keys, values and headers to text: with a schema, a binary format, or as JSON, text or hex. */
 import { isUtf8 } from "node:buffer"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { compactJson, endOfString } from "../../../core/http/json-text.js"
 import type { UserClients } from "../handler.js"
 import type { Content, Decoding, RecordFormat, RecordQuery, ShownRecord } from "../shared/records.js"

@@ -1,5 +1,5 @@
 /** Reads one record completely, with its stored bytes and the subjects of its schemas. */
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { SchemaRegistryError } from "../../../client/schema/errors.js"
 import { lastHeader, schemaHeaderNames, unframe } from "../../../client/schema/wire-format.js"
 import { Problem } from "../../../core/http/problem.js"

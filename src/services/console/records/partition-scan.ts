@@ -5,7 +5,7 @@
  * Invariant: the range and the counters never pass a match that is not returned yet. So a later call can continue
  * from `remaining`, and counts no record twice.
  */
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import type { Remaining } from "../shared/records.js"
 import { batchesOf, bytesOf, type Chunk, type Range } from "./chunk.js"
 import type { RecordFilter } from "./filter/filter.js"

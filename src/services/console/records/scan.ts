@@ -9,7 +9,7 @@
  *
  * Invariant: an offset is passed only with a batch that reaches it, or with a sentence in `Problems`.
  */
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { BrokerError } from "../../../client/errors.js"
 import { type FetchedPartition, type Lookup, withheldMsMax, withheldPauseMs } from "../../../client/cluster/lookup.js"
 import { backoffMs, pause } from "../../../core/env/waiting.js"

@@ -1,5 +1,5 @@
 /** Decodes keys or values with the schemas of the registry for one call, and avoids requests that would fail again. */
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { ClientError } from "../../../client/errors.js"
 import { SchemaMismatchError, SchemaRegistryError } from "../../../client/schema/errors.js"
 import type { SchemaReader } from "../../../client/schema/reader.js"

@@ -1,5 +1,5 @@
 /** Carries out polls, commits and seeks without a position, as `poll-ledger.ts` decides. */
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import type { Env, Timer } from "../../../core/env/env.js"
 import { resultWithin } from "../../../core/env/waiting.js"
 import { gatherAdvice } from "../../../core/protocol/member-mark.js"

@@ -5,7 +5,7 @@
  * repeated at any gateway, and an old position never moves a commit back.
  */
 import type { Uuid } from "../../../core/base/ids.js"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { latestTimestamp } from "../../../client/cluster/lookup.js"
 import { notRead } from "./group-problems.js"
 import type { GroupSession } from "./group-session.js"

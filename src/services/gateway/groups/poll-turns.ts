@@ -1,5 +1,5 @@
 /** Lets the polls of a member read one after the other, in the order of their arrival. */
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { ClientError } from "../../../client/errors.js"
 import type { Env } from "../../../core/env/env.js"
 import { type Deferred, deferred, within } from "../../../core/env/waiting.js"

@@ -3,7 +3,7 @@ import type { Cluster } from "../../../client/cluster/cluster.js"
 import { type ConfigError, TimeoutError } from "../../../client/errors.js"
 import { DelayLimits } from "../../../client/producer/delay-limits.js"
 import { withJobHeaders } from "../../../client/producer/job-fields.js"
-import type { ProducerRecord } from "../../../client/producer/producer.js"
+import type { ProducerRecord } from "../../../client/producer-record.js"
 import { deferred, within } from "../../../core/env/waiting.js"
 import { stepMsMax } from "./retries.js"
 

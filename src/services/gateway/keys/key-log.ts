@@ -7,7 +7,7 @@
 import { Buffer } from "node:buffer"
 import { crc32c } from "../../../core/base/crc32c.js"
 import { Reader } from "../../../core/base/reader.js"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { ClientError, TimeoutError } from "../../../client/errors.js"
 import { type KeyRequest, type KeyResponse, KeyTable, newKeysShare } from "../../../core/protocol/key-table.js"
 import { pause } from "../../../core/env/waiting.js"

@@ -5,7 +5,7 @@
 import type { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import { TimeoutError } from "../../../client/errors.js"
-import type { ProducerRecord } from "../../../client/producer/producer.js"
+import type { ProducerRecord } from "../../../client/producer-record.js"
 import { keyLifeMs } from "../../../core/protocol/key-table.js"
 import type { Env, Timer } from "../../../core/env/env.js"
 import { type Deferred, deferred, within } from "../../../core/env/waiting.js"

@@ -7,7 +7,7 @@
 import type { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import { TimeoutError } from "../../../client/errors.js"
-import type { ProducerRecord } from "../../../client/producer/producer.js"
+import type { ProducerRecord } from "../../../client/producer-record.js"
 import type { RecordInput } from "../records/payload.js"
 import type { Place } from "../records/produce-results.js"
 import type { Services } from "../services.js"

@@ -8,7 +8,7 @@
 import type { Buffer } from "node:buffer"
 import type { Cluster } from "../../../client/cluster/cluster.js"
 import { ClientError, TimeoutError, TransactionError } from "../../../client/errors.js"
-import type { RecordMetadata } from "../../../client/producer/producer.js"
+import type { RecordMetadata } from "../../../client/record.js"
 import { TransactionRequests } from "../../../client/producer/transaction-requests.js"
 import type { TransactionOwner } from "../../../client/producer/transactional-producer.js"
 import type { CommitGuard } from "../records/atomic-records.js"

@@ -6,7 +6,8 @@
  */
 import type { Env } from "../../../core/env/env.js"
 import { BrokerError, ClientError, notStored, TimeoutError, TransactionError } from "../../../client/errors.js"
-import type { ProducerRecord, RecordMetadata } from "../../../client/producer/producer.js"
+import type { ProducerRecord } from "../../../client/producer-record.js"
+import type { RecordMetadata } from "../../../client/record.js"
 import type { TransactionalProducer, TransactionOwner } from "../../../client/producer/transactional-producer.js"
 import { pause } from "../../../core/env/waiting.js"
 

@@ -1,5 +1,5 @@
 import * as v from "valibot"
-import type { RecordMetadata } from "../../../client/producer/producer.js"
+import type { RecordMetadata } from "../../../client/record.js"
 import { problemSchema } from "../../../core/http/problem.js"
 import { storingProblem } from "../../../client/http-problems.js"
 import { outputPartitionSchema } from "./payload.js"

@@ -1,6 +1,6 @@
 /** Writes a stored record as one line of JSON, as in `outputRecordSchema`. */
 import { type Buffer, isUtf8 } from "node:buffer"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { type BodyWriter, isShortAndPlain } from "../../../core/http/body-bytes.js"
 import { compactJson } from "../../../core/http/json-text.js"
 import type { Decoded, ValueForm } from "./payload.js"

@@ -1,6 +1,6 @@
 /** Passes the W3C trace context of an HTTP request on to its records. This needs no SDK. */
-import { listOf } from "../../../client/producer/producer-batch.js"
-import type { ProducerRecord } from "../../../client/producer/producer.js"
+import { listOf } from "../../../client/record.js"
+import type { ProducerRecord } from "../../../client/producer-record.js"
 
 /** An empty text: there is no such header. */
 export interface RequestTrace {

@@ -1,7 +1,7 @@
 /** Encodes the JSON of records with schemas of the registry, and decodes stored records to JSON, for one caller. */
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { ClientError } from "../../../client/errors.js"
-import type { ProducerRecord } from "../../../client/producer/producer.js"
+import type { ProducerRecord } from "../../../client/producer-record.js"
 import { SchemaMismatchError, SchemaRegistryError } from "../../../client/schema/errors.js"
 import { LoadingCache } from "../../../client/schema/loading-cache.js"
 import { cachedSchemasMax } from "../../../client/schema/registry-client.js"

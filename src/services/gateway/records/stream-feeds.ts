@@ -3,7 +3,7 @@
  * reader of the client, and those at the same position also the bytes.
  */
 import { Buffer } from "node:buffer"
-import type { TopicIds } from "../../../client/consumer/topic-lives.js"
+import type { TopicIds } from "../../../client/consumer/topic-life.js"
 import { heartbeatMsDefault, pieceBytesMax, positionEvent, reloadEvent } from "../../../client/follow/events.js"
 import type { PositionReason } from "../../../client/follow/position-error.js"
 import type { Jump } from "../../../client/consumer/position.js"

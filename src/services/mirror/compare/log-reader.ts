@@ -1,7 +1,7 @@
 /** Reads committed records of one cluster for a comparison, within a budget of bytes and time. */
 import type { Admin } from "../../../client/admin/admin.js"
 import { nameOf, type TopicPartition } from "../../../client/admin/routing.js"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { TimeoutError } from "../../../client/errors.js"
 import { earliestTimestamp, Lookup } from "../../../client/cluster/lookup.js"
 import type { Env } from "../../../core/env/env.js"

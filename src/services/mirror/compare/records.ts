@@ -3,7 +3,7 @@
  *
  * Each partition gets an equal share of the budget. One that is larger is compared at its start and at its end.
  */
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { counted } from "./findings.js"
 import { type Budget, costOf, forEachPartition } from "./log-reader.js"
 import type { Cleanup } from "./settings.js"

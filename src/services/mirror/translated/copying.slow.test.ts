@@ -1,6 +1,6 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { malformedBatch } from "../../../core/protocol/fixtures/malformed-batches.js"
 import type { RequestInputOf } from "../../../core/protocol/message.js"
 import { endTxn } from "../../../core/protocol/messages/end-txn.js"

@@ -7,7 +7,7 @@
  */
 import { hash } from "node:crypto"
 import { hasOwnRetention } from "../../../client/admin/mirror-rules.js"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { sourceSettings } from "../source-settings.js"
 import type { Copy } from "./copy.js"
 import type { Link } from "./link.js"

@@ -6,7 +6,7 @@
  */
 import { isDeepStrictEqual } from "node:util"
 import type { TopicPartition } from "../../../client/admin/routing.js"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import type { Link } from "./link.js"
 import type { Run } from "./runs.js"
 import type { Side } from "./side.js"

@@ -8,7 +8,7 @@
 import type { ComparisonRequest } from "../../../client/admin/mirror-gate.js"
 import type { MirrorComparison } from "../../../client/admin/mirror-types.js"
 import { matching, type NameFilter, topicFilter } from "../../../client/admin/mirror-rules.js"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { ClientError } from "../../../client/errors.js"
 import type { Side } from "./side.js"
 

@@ -4,7 +4,7 @@
  * Partition 0 has the progress and the reports, which commands read. Partition 1 has the pages of runs.
  */
 import type { MirrorDescription, MirrorState, MirrorTask } from "../../../client/admin/mirror-types.js"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import type { Definition } from "./registry.js"
 import type { Side } from "./side.js"
 

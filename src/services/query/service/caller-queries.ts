@@ -1,7 +1,7 @@
 /** Gives one caller the queries and tables of the service, within the rights of that caller. */
 import { offsetCopiesTopic } from "../../../streams/plan/own-topics.js"
 import type { Cluster } from "../../../client/cluster/cluster.js"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { ClientError } from "../../../client/errors.js"
 import { pause } from "../../../core/env/waiting.js"
 import { anonymous, userPrincipal } from "../../../core/security/identity.js"

@@ -1,5 +1,5 @@
 /** Runs one stored query as an exactly-once stream application. */
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { ClientCore } from "../../../client/core.js"
 import { Lookup } from "../../../client/cluster/lookup.js"
 import { unobserved } from "../../../client/tracing/observer.js"

@@ -6,7 +6,7 @@
  */
 import { createHmac, timingSafeEqual } from "node:crypto"
 import * as v from "valibot"
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { BrokerError, ClientError } from "../../../client/errors.js"
 import type { Lookup } from "../../../client/cluster/lookup.js"
 import { Errors } from "../../../core/protocol/errors.js"

@@ -3,7 +3,7 @@
  *
  * The stores of a query's tasks have uncommitted writes, and move between instances. This copy has neither problem.
  */
-import type { ConsumerRecord } from "../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../client/record.js"
 import { ClientError } from "../../../client/errors.js"
 import { earliestTimestamp, latestTimestamp, type Lookup } from "../../../client/cluster/lookup.js"
 import {

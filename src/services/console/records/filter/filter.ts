@@ -1,6 +1,6 @@
 /** Decides whether a record matches the text and the expression of a search. */
 import { isUtf8 } from "node:buffer"
-import type { ConsumerRecord } from "../../../../client/consumer/record.js"
+import type { ConsumerRecord } from "../../../../client/record.js"
 import { badField } from "../../../../core/http/problem.js"
 import { SchemaValueError } from "../../../../core/schema/format.js"
 import { parseJson, parseUnrounded } from "../../../../core/schema/typed/json.js"
