@@ -8,7 +8,7 @@
  */
 export interface Area {
   readonly uses: readonly string[]
-  /** The highest row first. "." stands for all files and folders of the area that no row names. */
+  /** Folders and files, the highest row first. "." stands for all those of the area that no row names. */
   readonly rows: readonly (readonly string[])[]
 }
 
@@ -22,7 +22,25 @@ export const areas: Readonly<Record<string, Area>> = {
     rows: [["gateway"], ["console"], ["mirror", "query"], ["registry"]],
   },
   streams: { uses: ["client", "core"], rows: [["."]] },
-  client: { uses: ["core"], rows: [["kafkajs", "postgres"], ["."]] },
+  client: {
+    uses: ["core"],
+    rows: [
+      ["kafkajs", "postgres"],
+      // `core.ts` creates the parts in `follow/`, `queue/` and `schedule/`, which get their clients from it.
+      ["."],
+      ["schema"],
+      ["typed", "transactions"],
+      ["consumer"],
+      ["producer", "admin", "handlers"],
+      ["cluster", "progress"],
+      ["connections", "positions"],
+      ["tracing"],
+      ["abort.ts", "producer-record.ts", "schema-errors.ts", "status.ts"],
+      ["options"],
+      ["errors.ts", "background.ts", "thrown-text.ts"],
+      ["record.ts"],
+    ],
+  },
   broker: {
     uses: ["core"],
     rows: [
@@ -53,4 +71,9 @@ export const areas: Readonly<Record<string, Area>> = {
 /** Imports against this order. Each pattern matches the start of a path below `src/`. */
 export const importExceptions: readonly { readonly from: RegExp; readonly to: RegExp; readonly reason: string }[] = [
   { from: /^services\/mirror\/exact\//, to: /^broker\//, reason: "the link of an exact mirror runs in a broker" },
+  {
+    from: /^client\/options\/renewable\.ts/,
+    to: /^client\/schema\/registry-client\.ts/,
+    reason: "the type `Renewable` must leave a RegistryClient among the options unchanged",
+  },
 ]

@@ -53,7 +53,7 @@ import {
 import { type Observer, unobserved } from "./tracing/observer.js"
 import { keylessTurnBytes } from "./producer/keyless-turn.js"
 import { Producer, type ProducerOptions } from "./producer/producer.js"
-import { TransactionalProducer } from "./producer/transactional-producer.js"
+import { TransactionalProducer } from "./transactions/transactional-producer.js"
 import { DeadLetters, type DeadLetterOptions } from "./queue/dead-letters.js"
 import { linesTo } from "./logger.js"
 import { type FetchWaits, fetchWaits } from "./queue/fetch-plan.js"

@@ -125,7 +125,7 @@ export type { FoundOffset, OffsetAt, OffsetQuery, Producing } from "./admin/reco
 export type { ClusterMetadata, ReplicaLog, StoredReplica } from "./admin/recovery.js"
 export type { RemoteLog, RemotePart } from "./admin/remote-logs.js"
 export type { LogDirectory, OngoingReassignment, Reassignment, ReplicaMove } from "./admin/replicas.js"
-export type { CallOptions, Result } from "./admin/routing.js"
+export type { CallOptions, Result } from "./cluster/routing.js"
 export type { ShareOffset } from "./admin/share-groups.js"
 export type {
   StreamsGroupDescription,
@@ -199,9 +199,9 @@ export type {
 export type { Settled } from "./producer/deliveries.js"
 export type { Producer } from "./producer/producer.js"
 export type { ProducerRecord } from "./producer-record.js"
-export type { ProcessOptions, RecordsHandler } from "./producer/exactly-once.js"
-export type { GroupOffsetsToSend, Transaction } from "./producer/transaction.js"
-export type { TransactionalProducer } from "./producer/transactional-producer.js"
+export type { ProcessOptions, RecordsHandler } from "./transactions/exactly-once.js"
+export type { GroupOffsetsToSend, Transaction } from "./transactions/transaction.js"
+export type { TransactionalProducer } from "./transactions/transactional-producer.js"
 export type {
   DeadLetter,
   DeadLetterOptions,
@@ -226,7 +226,7 @@ export type {
 export type { Queue } from "./queue/queue.js"
 export type { QueueRules } from "../core/config/queue-rules.js"
 export type { Schedule, ScheduleConfig, ScheduleStatus } from "./schedule/schedule.js"
-export { SchemaMismatchError, SchemaRegistryError } from "./schema/errors.js"
+export { SchemaMismatchError, SchemaRegistryError } from "./schema-errors.js"
 export type { SubjectContext } from "./schema/options.js"
 export type {
   CompatibilityResult,

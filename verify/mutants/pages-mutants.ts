@@ -36,7 +36,7 @@ export const pagesMutants: readonly Mutant[] = [
   ),
   one(
     "the marker of a transaction counts as a hole",
-    "consumer/position",
+    "positions/position",
     "const holeEnd = hasRecords ? nextOffset : batchBaseOffset(bytes, at);",
     "const holeEnd = nextOffset;",
   ),

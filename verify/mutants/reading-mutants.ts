@@ -7,7 +7,7 @@ import type { Mutant } from "./mutants.js"
 
 const one = (name: string, find: string, replace: string): Mutant => ({
   name,
-  edits: [{ file: "client/consumer/position.js", find, replace }],
+  edits: [{ file: "client/positions/position.js", find, replace }],
   workload: "reading",
 })
 

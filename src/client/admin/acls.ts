@@ -13,7 +13,7 @@ import {
   type ResourceTypeName,
 } from "../../core/security/acl.js"
 import { ConfigError } from "../errors.js"
-import { type CallOptions, type ItemOutcome, outcome, type Result, type Routing, results } from "./routing.js"
+import { type CallOptions, type ItemOutcome, outcome, type Result, type Routing, results } from "../cluster/routing.js"
 import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 
 export interface Acl {

@@ -9,7 +9,7 @@ import { removeRaftVoter } from "../../core/protocol/messages/remove-raft-voter.
 import { unregisterBroker as unregisterBrokerApi } from "../../core/protocol/messages/unregister-broker.js"
 import { updateFeatures as updateFeaturesApi } from "../../core/protocol/messages/update-features.js"
 import { BrokerError } from "../errors.js"
-import { type CallOptions, outcome, type Result, results, type Routing } from "./routing.js"
+import { type CallOptions, outcome, type Result, results, type Routing } from "../cluster/routing.js"
 import type { ValidateOptions } from "./topics.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
 import { refuseUnknownName } from "../options/wrong-values.js"

@@ -4,7 +4,15 @@ import type { ResponseOf } from "../../core/protocol/message.js"
 import { describeConfigs as describeConfigsApi } from "../../core/protocol/messages/describe-configs.js"
 import { incrementalAlterConfigs as incrementalAlterConfigsApi } from "../../core/protocol/messages/incremental-alter-configs.js"
 import { listConfigResources as listConfigResourcesApi } from "../../core/protocol/messages/list-config-resources.js"
-import { type CallOptions, matched, outcome, type ItemOutcome, type Result, results, type Routing } from "./routing.js"
+import {
+  type CallOptions,
+  matched,
+  outcome,
+  type ItemOutcome,
+  type Result,
+  results,
+  type Routing,
+} from "../cluster/routing.js"
 import type { ValidateOptions } from "./topics.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
 import { refuseUnknownName } from "../options/wrong-values.js"

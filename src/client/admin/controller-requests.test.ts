@@ -4,7 +4,7 @@ import type { Api } from "../../core/protocol/message.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { World } from "../../core/sim/world.js"
 import type { Cluster } from "../cluster/cluster.js"
-import { Routing } from "./routing.js"
+import { Routing } from "../cluster/routing.js"
 import { createTopics, deleteTopics } from "./topics.js"
 
 /**

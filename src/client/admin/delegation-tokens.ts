@@ -6,7 +6,7 @@ import { expireDelegationToken as expireApi } from "../../core/protocol/messages
 import { renewDelegationToken as renewApi } from "../../core/protocol/messages/renew-delegation-token.js"
 import { splitPrincipal } from "../../core/security/identity.js"
 import { ConfigError } from "../errors.js"
-import { type CallOptions, outcome, type Routing } from "./routing.js"
+import { type CallOptions, outcome, type Routing } from "../cluster/routing.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 export interface NewDelegationToken {

@@ -1,6 +1,6 @@
 /** The admin request for the counts of a share group's deliveries. */
 import { describeDeliveries as describeApi } from "../../core/protocol/messages/describe-deliveries.js"
-import { type CallOptions, outcome, results, type Routing } from "./routing.js"
+import { type CallOptions, outcome, results, type Routing } from "../cluster/routing.js"
 import type { TopicDeliveries } from "./topic-deliveries.js"
 
 /** They are absent while they are 0. */

@@ -2,7 +2,7 @@
 import { byTopic } from "../../core/base/group-by.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { offsetForLeaderEpoch } from "../../core/protocol/messages/offset-for-leader-epoch.js"
-import { nameOf, outcome, type Routing, type TopicPartition } from "./routing.js"
+import { nameOf, outcome, type Routing, type TopicPartition } from "../cluster/routing.js"
 
 export interface KnownRecords extends TopicPartition {
   /** The offset after the records. */

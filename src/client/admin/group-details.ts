@@ -21,7 +21,7 @@ import {
   results,
   type Routing,
   type TopicPartition,
-} from "./routing.js"
+} from "../cluster/routing.js"
 import { askForStreamsGroups, inputsOf, partitionsOfTasks, streamsGroupOf } from "./streams-groups.js"
 
 export interface MemberBytes {

@@ -10,7 +10,7 @@ import { metadata } from "../../core/protocol/messages/metadata.js"
 import { offsetCommit } from "../../core/protocol/messages/offset-commit.js"
 import { offsetDelete } from "../../core/protocol/messages/offset-delete.js"
 import { offsetFetch } from "../../core/protocol/messages/offset-fetch.js"
-import { withoutNote } from "../consumer/group/commit-notes.js"
+import { withoutNote } from "../positions/commit-notes.js"
 import { BrokerError } from "../errors.js"
 import {
   type Call,
@@ -23,7 +23,7 @@ import {
   results,
   type Routing,
   type TopicPartition,
-} from "./routing.js"
+} from "../cluster/routing.js"
 import { refuseWrongOffset } from "../options/wrong-values.js"
 
 export interface CommittedOffset extends TopicPartition {

@@ -18,7 +18,7 @@ import {
   results,
   type Routing,
   type TopicPartition,
-} from "./routing.js"
+} from "../cluster/routing.js"
 
 export interface ListedGroup {
   readonly groupId: string

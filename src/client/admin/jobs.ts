@@ -8,7 +8,7 @@ import { describeJobs as describeApi } from "../../core/protocol/messages/queue-
 import { clusterCapabilities } from "../cluster/capabilities.js"
 import { BrokerError, ClientError } from "../errors.js"
 import { describeDeliveries } from "./deliveries.js"
-import { type Call, type CallOptions, type ItemOutcome, outcome, type Routing } from "./routing.js"
+import { type Call, type CallOptions, type ItemOutcome, outcome, type Routing } from "../cluster/routing.js"
 import { listShareGroupOffsets } from "./share-groups.js"
 import type { JobCounts, PartitionJobs, TopicJobs } from "./topic-jobs.js"
 

@@ -7,7 +7,7 @@ import { describeMirrors } from "../../core/protocol/messages/describe-mirrors.j
 import { ClientError } from "../errors.js"
 import { withSchemasApart } from "./mirror-gate.js"
 import { type MirrorDescription, type MirroredPartition, type MirrorSummary, mirrorStates } from "./mirror-types.js"
-import { type Call, outcome, type Result, type Routing } from "./routing.js"
+import { type Call, outcome, type Result, type Routing } from "../cluster/routing.js"
 
 type Values = Readonly<Record<string, string | null>>
 

@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { inTwoClusters, sourceNode } from "../../services/mirror/exact/fixtures/two-clusters.js"
 import { changeMirror } from "./mirror-requests.js"
-import { Routing } from "./routing.js"
+import { Routing } from "../cluster/routing.js"
 
 test("a promotion has the last records, partitions and offsets, and makes the topic writable", () =>
   inTwoClusters(async ({ source, copy, mirrors, interval }) => {

@@ -25,7 +25,7 @@ import type {
   MirrorState,
   MirrorSummary,
 } from "./mirror-types.js"
-import { accept, type Call, outcome, type Result, type Routing } from "./routing.js"
+import { accept, type Call, outcome, type Result, type Routing } from "../cluster/routing.js"
 import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 
 const mirrorSelectionOptionNames: OptionNames<MirrorSelection> = {

@@ -4,7 +4,7 @@
  * A position is the start, the end, an offset, a distance from either end, or a time.
  */
 import type { Admin } from "./admin.js"
-import type { TopicPartition } from "./routing.js"
+import type { TopicPartition } from "../cluster/routing.js"
 
 export type Position =
   | { readonly kind: "earliest" | "latest" }

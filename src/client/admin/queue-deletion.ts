@@ -8,7 +8,7 @@ import { ClientError } from "../errors.js"
 import { retryTopicOf } from "../../core/config/letter-topics.js"
 import type { Admin } from "./admin.js"
 import { allows, inquirerOf, metadataOf } from "./diagnosis/inquirer.js"
-import { isNotFound } from "./routing.js"
+import { isNotFound } from "../cluster/routing.js"
 
 /** Returns the retry topics that go with a group. Errors: ClientError, also if the user may not delete one. */
 export async function retryTopicsToDelete(admin: Admin, group: string): Promise<string[]> {

@@ -11,7 +11,7 @@ import {
   type QuotaEntity,
   type QuotaName,
 } from "../../core/protocol/quotas.js"
-import { type CallOptions, matched, outcome, type Result, results, type Routing } from "./routing.js"
+import { type CallOptions, matched, outcome, type Result, results, type Routing } from "../cluster/routing.js"
 import type { ValidateOptions } from "./topics.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
 

@@ -7,7 +7,7 @@
 import type { RecordCount } from "../../core/base/record-count.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { fetch } from "../../core/protocol/messages/fetch.js"
-import { Position } from "../consumer/position.js"
+import { Position } from "../positions/position.js"
 import {
   allows,
   askBroker,
@@ -17,7 +17,7 @@ import {
   withoutResult,
 } from "./diagnosis/inquirer.js"
 import type { Bounds } from "./positions.js"
-import type { TopicPartition } from "./routing.js"
+import type { TopicPartition } from "../cluster/routing.js"
 
 /** For all partitions of one counter, so that a preview stays quick. */
 const readOffsetsMax = 100_000

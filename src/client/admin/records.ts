@@ -14,7 +14,7 @@ import {
   results,
   type Routing,
   type TopicPartition,
-} from "./routing.js"
+} from "../cluster/routing.js"
 import { ConfigError } from "../errors.js"
 import { isNameIn, isTime, namesOf, refuseWrongOffset, timeForm, wrongValue } from "../options/wrong-values.js"
 

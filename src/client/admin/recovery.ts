@@ -8,7 +8,14 @@ import { Errors } from "../../core/protocol/errors.js"
 import { describeReplicaLogs as describeReplicaLogsApi } from "../../core/protocol/messages/describe-replica-logs.js"
 import { readClusterMetadata as readClusterMetadataApi } from "../../core/protocol/messages/read-cluster-metadata.js"
 import { BrokerError } from "../errors.js"
-import { type CallOptions, outcome, type Result, results, type Routing, type TopicPartition } from "./routing.js"
+import {
+  type CallOptions,
+  outcome,
+  type Result,
+  results,
+  type Routing,
+  type TopicPartition,
+} from "../cluster/routing.js"
 import { recoverFromStore as recoverFromStoreApi } from "../../core/protocol/messages/store-backup.js"
 
 export interface ClusterMetadata {

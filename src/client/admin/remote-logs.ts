@@ -11,7 +11,7 @@ import {
   results,
   type Routing,
   type TopicPartition,
-} from "./routing.js"
+} from "../cluster/routing.js"
 
 export interface RemoteLog {
   readonly leader: number

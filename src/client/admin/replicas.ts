@@ -17,7 +17,7 @@ import {
   results,
   type Routing,
   type TopicPartition,
-} from "./routing.js"
+} from "../cluster/routing.js"
 import { refuseUnknownName } from "../options/wrong-values.js"
 
 export interface LogDirectory {

@@ -20,7 +20,7 @@ import {
   results,
   type Routing,
   type TopicPartition,
-} from "./routing.js"
+} from "../cluster/routing.js"
 import { refuseWrongOffset } from "../options/wrong-values.js"
 
 export interface ShareOffset extends TopicPartition {

@@ -15,7 +15,7 @@ import {
   type Result,
   results,
   type Routing,
-} from "./routing.js"
+} from "../cluster/routing.js"
 import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 
 export interface NewTopic {

@@ -13,7 +13,7 @@ import {
   results,
   type Routing,
   type TopicPartition,
-} from "./routing.js"
+} from "../cluster/routing.js"
 
 export interface TransactionalId {
   readonly transactionalId: string

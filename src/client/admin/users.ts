@@ -18,7 +18,7 @@ import {
 import { saltInBackground } from "../../core/security/sasl/scram-client.js"
 import { BrokerError, ConfigError } from "../errors.js"
 import { numberOption } from "../options/options.js"
-import { type Call, type CallOptions, outcome, type Result, type Routing, results } from "./routing.js"
+import { type Call, type CallOptions, outcome, type Result, type Routing, results } from "../cluster/routing.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 export type ScramMechanismName = "scram-sha-256" | "scram-sha-512"

@@ -6,7 +6,7 @@
  */
 import { Errors } from "../../core/protocol/errors.js"
 import { describeCluster } from "../../core/protocol/messages/describe-cluster.js"
-import { type Call, outcome, type Routing } from "../admin/routing.js"
+import { type Call, outcome, type Routing } from "./routing.js"
 import type { Cluster } from "./cluster.js"
 import { BrokerError } from "../errors.js"
 

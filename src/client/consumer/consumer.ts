@@ -5,7 +5,7 @@
 import type { Env, Timer } from "../../core/env/env.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { MissingTopics } from "./missing-topics.js"
-import type { Jump, Position } from "./position.js"
+import type { Jump, Position } from "../positions/position.js"
 import type { Reset } from "../options/options.js"
 import type { ConsumerRecord } from "../record.js"
 import { type ReaderOptions, RecordReader, type TopicPartition } from "./record-reader.js"

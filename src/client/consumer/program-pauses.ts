@@ -4,7 +4,7 @@
  */
 import { ConfigError } from "../errors.js"
 import type { Fetcher } from "./fetcher.js"
-import type { Position } from "./position.js"
+import type { Position } from "../positions/position.js"
 
 const keyOf = (topic: string, partition: number): string => `${topic}/${partition}`
 

@@ -4,7 +4,7 @@
  * Neither paused partitions nor a backlog may keep the other partitions from being fetched.
  */
 import { hasNoBacklog } from "../progress/partition-turns.js"
-import type { Position } from "./position.js"
+import type { Position } from "../positions/position.js"
 
 /** While the memory stays full, partitions without a backlog are fetched at this interval. */
 const reserveIntervalMs = 500

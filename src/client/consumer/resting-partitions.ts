@@ -5,7 +5,7 @@
  * part of each request to that broker. Every change that concerns it must wake it.
  */
 import type { FetchSession } from "./fetch-session.js"
-import type { Position } from "./position.js"
+import type { Position } from "../positions/position.js"
 
 /** The partitions that one broker is asked for, each with its generation at the time when its terms were sent. */
 export interface AskedBroker {

@@ -6,7 +6,7 @@
  */
 import { zeroUuid } from "../../core/base/ids.js"
 import type { Cluster, TopicView } from "../cluster/cluster.js"
-import { type TopicIds, type TopicLife, unknownLife } from "./topic-life.js"
+import { type TopicIds, type TopicLife, unknownLife } from "../positions/topic-life.js"
 
 export class TopicLives {
   readonly #lives = new Map<string, TopicLife>()

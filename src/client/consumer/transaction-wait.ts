@@ -5,12 +5,12 @@
  */
 import type { Timer } from "../../core/env/env.js"
 import { describeProducers } from "../admin/records.js"
-import { Routing } from "../admin/routing.js"
+import { Routing } from "../cluster/routing.js"
 import { listTransactions } from "../admin/transactions.js"
 import { inBackground } from "../background.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { advising, ClientError, TimeoutError } from "../errors.js"
-import type { Position } from "./position.js"
+import type { Position } from "../positions/position.js"
 import { isParked } from "./read-ahead.js"
 
 /** For the requests that find the name. */

@@ -3,7 +3,7 @@ import { test } from "node:test"
 import { type SimulatedWorld, simulate } from "../../programs/testing/index.js"
 import { deferred } from "../../core/env/waiting.js"
 import { json, string } from "../typed/codecs.js"
-import { SchemaRegistryError } from "../schema/errors.js"
+import { SchemaRegistryError } from "../schema-errors.js"
 import { topic } from "../typed/topic.js"
 import type { CodecError } from "../errors.js"
 

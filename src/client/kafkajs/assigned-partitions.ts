@@ -4,7 +4,7 @@
  * Pauses and seeks of the program also apply to partitions that are assigned later.
  */
 import type { GroupConsumer } from "../consumer/group/group-consumer.js"
-import type { TopicLife } from "../consumer/topic-life.js"
+import type { TopicLife } from "../positions/topic-life.js"
 import type { Offsets, TopicPartitions } from "./consumer-types.js"
 import { type OffsetCommits, type Resolved, uncommitted } from "./offset-commits.js"
 import { PausedPartitions } from "./paused-partitions.js"

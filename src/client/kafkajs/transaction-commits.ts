@@ -1,5 +1,5 @@
 /** Connects the running consumers of one `Kafka` object with the transactions that commit their offsets. */
-import type { TopicLife } from "../consumer/topic-life.js"
+import type { TopicLife } from "../positions/topic-life.js"
 
 export interface CommittedOffset {
   readonly topic: string

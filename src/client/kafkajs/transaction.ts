@@ -1,6 +1,6 @@
 /** The transactions of kafkajs, on top of a transactional producer of Ottla's client. */
-import type { OpenTransaction } from "../producer/transaction.js"
-import type { TransactionalProducer } from "../producer/transactional-producer.js"
+import type { OpenTransaction } from "../transactions/transaction.js"
+import type { TransactionalProducer } from "../transactions/transactional-producer.js"
 import { partitionOf } from "./arguments.js"
 import type { Offsets } from "./consumer-types.js"
 import { KafkaJSNonRetriableError, translated } from "./errors.js"

@@ -4,7 +4,7 @@
  *
  * The first batch has one record. Each partition has its own size, because its records may be slower than others.
  */
-import type { Position } from "../consumer/position.js"
+import type { Position } from "../positions/position.js"
 
 /** A batch aims at this share of the limit, and at this time at most, because rebalances and stops wait for it. */
 const usualShare = 0.25

@@ -4,8 +4,8 @@
  * The partitions take turns. Those without a backlog that have got new records come between two such turns. Otherwise
  * a single record would wait for a turn of each partition with a backlog.
  */
-import type { OpenBatches } from "../consumer/open-batches.js"
-import type { Position } from "../consumer/position.js"
+import type { OpenBatches } from "../positions/open-batches.js"
+import type { Position } from "../positions/position.js"
 
 /** A turn ends after this number of records or this time. */
 const turnRecordsMax = 500

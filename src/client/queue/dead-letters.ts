@@ -1,6 +1,6 @@
 /** Shows, counts, sends back and drops the dead letters of a group. `redrive/` does the work. */
 import { defaultDeadLetterTopic } from "../../core/config/letter-topics.js"
-import { isNotFound } from "../admin/routing.js"
+import { isNotFound } from "../cluster/routing.js"
 import type { ClientCore } from "../core.js"
 import { ConfigError, optionError } from "../errors.js"
 import { limitOption } from "../options/options.js"

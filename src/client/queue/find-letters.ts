@@ -2,7 +2,7 @@
 import { kafkaLetterSettings } from "../../core/config/kafka-letters.js"
 import { lettersSetting } from "../../core/config/letter-topics.js"
 import type { Admin } from "../admin/admin.js"
-import { isNotFound } from "../admin/routing.js"
+import { isNotFound } from "../cluster/routing.js"
 import type { ClientCore } from "../core.js"
 import type { DeadLetters } from "./dead-letters.js"
 

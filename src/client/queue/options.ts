@@ -21,8 +21,6 @@ export interface QueueLimit {
   readonly concurrency?: number | undefined
 }
 
-export const limitOptionNames: OptionNames<QueueLimit> = { jobs: true, per: true, concurrency: true }
-
 export interface QueueConfig<T extends ReadTopic = ReadTopic, Result = unknown> {
   /** The name of the share group. No consumer group may have the same name. */
   readonly group: string

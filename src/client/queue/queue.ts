@@ -30,7 +30,7 @@ import {
   receiveOptionNames,
   type ReceiveOptions,
 } from "./options.js"
-import { patiently } from "./patiently.js"
+import { patiently } from "../admin/patiently.js"
 import { QueueRun, recordsMax } from "./queue-run.js"
 import { receiveFrom } from "./receive.js"
 import { ensureResultsTopic } from "./results-topic.js"

@@ -7,9 +7,11 @@ import { brokerCapabilities } from "../cluster/capabilities.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { ClientError, ConfigError } from "../errors.js"
 import { type GroupSettings, readGroupSettings } from "./group-settings.js"
-import { type CheckedQueueConfig, limitOptionNames, type QueueConfig, type QueueLimit } from "./options.js"
-import { refuseUnknownOptions } from "../options/unknown-options.js"
+import type { CheckedQueueConfig, QueueConfig, QueueLimit } from "./options.js"
+import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 import { optionMs } from "../options/duration.js"
+
+const limitOptionNames: OptionNames<QueueLimit> = { jobs: true, per: true, concurrency: true }
 
 /** The warning about stored rules must not keep a worker from starting. */
 const warningMsMax = 3_000

@@ -6,14 +6,14 @@
  * transaction have consecutive offsets, so a later one sees all of them.
  */
 import { backoffMs } from "../../core/env/waiting.js"
-import { isNotFound } from "../admin/routing.js"
+import { isNotFound } from "../cluster/routing.js"
 import type { Consumer } from "../consumer/consumer.js"
 import type { ClientCore } from "../core.js"
 import { ConnectionError, TimeoutError } from "../errors.js"
 import { untraced } from "../options/options.js"
 import type { ProducerRecord } from "../producer-record.js"
-import type { TransactionalProducer } from "../producer/transactional-producer.js"
-import { createTopicFor } from "../queue/letter-topic.js"
+import type { TransactionalProducer } from "../transactions/transactional-producer.js"
+import { createTopicFor } from "../admin/letter-topic.js"
 import {
   type Found,
   keyWithTopic,

@@ -1,6 +1,6 @@
 /** Loads the code of a schema language on first use, because it is large and most programs need none. */
 import { type SchemaFormat, type SchemaType, schemaTypes, type ValueFormat } from "../../core/schema/format.js"
-import { SchemaOptionError } from "./errors.js"
+import { SchemaOptionError } from "../schema-errors.js"
 import { LoadingCache } from "./loading-cache.js"
 
 export interface Language {

@@ -10,7 +10,7 @@ import {
   SchemaMismatchError,
   SchemaRegistryError,
   schemaName,
-} from "./errors.js"
+} from "../schema-errors.js"
 import type { SchemaOptions } from "./options.js"
 import type { SchemaReader } from "./reader.js"
 import { cachedSchemasMax, contextOf, type RegistryClient } from "./registry-client.js"

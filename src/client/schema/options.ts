@@ -2,7 +2,7 @@
 import { type ReadCheck, readChecks, type SchemaType } from "../../core/schema/format.js"
 import type { CodecContext } from "../typed/codecs.js"
 import { ConfigError } from "../errors.js"
-import { SchemaOptionError } from "./errors.js"
+import { SchemaOptionError } from "../schema-errors.js"
 import type { ReferenceChoice } from "./references.js"
 import type { RegistryClient, VersionChoice } from "./registry-client.js"
 import type { RegistryOptions } from "./transport.js"

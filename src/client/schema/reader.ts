@@ -1,7 +1,7 @@
 /** Decodes keys or values with the schema that each record names. */
 import { InvalidSchemaError, type ValueCodec } from "../../core/schema/format.js"
 import type { TypedValue } from "../../core/schema/typed/types.js"
-import { SchemaMismatchError, SchemaRegistryError, schemaName } from "./errors.js"
+import { SchemaMismatchError, SchemaRegistryError, schemaName } from "../schema-errors.js"
 import {
   type Framed,
   idInPrefix,

@@ -6,7 +6,7 @@
 import type { WebMethod } from "../../core/env/env.js"
 import type { CompatibilityLevel } from "../../core/schema/compatibility.js"
 import { type SchemaReference, type SchemaType, schemaTypes } from "../../core/schema/format.js"
-import { SchemaOptionError, SchemaRegistryError } from "./errors.js"
+import { SchemaOptionError, SchemaRegistryError } from "../schema-errors.js"
 import { LoadingCache } from "./loading-cache.js"
 import type { RegistryTransport } from "./transport.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"

@@ -1,7 +1,7 @@
 /** Encodes values with one registered schema, and puts its id before them. */
 import { type RecordPart, SchemaValueError, type ValueCodec } from "../../core/schema/format.js"
 import type { ValueType } from "../../core/schema/typed/types.js"
-import { SchemaMismatchError, schemaName } from "./errors.js"
+import { SchemaMismatchError, schemaName } from "../schema-errors.js"
 import { prefixBytes, writePrefix } from "./wire-format.js"
 
 /** Both methods throw SchemaMismatchError. */

@@ -5,8 +5,8 @@
  * succeeded.
  */
 import { BrokerError, type ClientError, withSecurityAdvice } from "../../client/errors.js"
-import { isNotFound } from "../../client/admin/routing.js"
-import { SchemaRegistryError } from "../../client/schema/errors.js"
+import { isNotFound } from "../../client/cluster/routing.js"
+import { SchemaRegistryError } from "../../client/schema-errors.js"
 import { exitCodes } from "../command/errors.js"
 import type { OutputForm } from "./forms.js"
 import type { Io } from "../command/io.js"

@@ -5,10 +5,10 @@
  */
 import { lacksSecurity } from "../../core/net/denial-texts.js"
 import { type Admin, Client, type ClientLogger, type ClientOptions } from "../../client/index.js"
-import { isNotFound } from "../../client/admin/routing.js"
+import { isNotFound } from "../../client/cluster/routing.js"
 import { HiddenStateError } from "../../client/admin/placement/permissions.js"
 import { ClientError, ConfigError, TimeoutError, withSecurityAdvice, withOptionRenamed } from "../../client/errors.js"
-import { SchemaRegistryError } from "../../client/schema/errors.js"
+import { SchemaRegistryError } from "../../client/schema-errors.js"
 import type { Env, NetworkError } from "../../core/env/env.js"
 import { createNodeEnv } from "../../core/env/node/index.js"
 import type { LoggerOptions } from "../../core/env/node/logger.js"

@@ -1,7 +1,7 @@
 /** Answers the requests of the console: the files of the web app, and its calls. */
 import { ownValue } from "../../core/base/own-value.js"
 import { ClientError } from "../../client/errors.js"
-import { SchemaRegistryError } from "../../client/schema/errors.js"
+import { SchemaRegistryError } from "../../client/schema-errors.js"
 import type { Env } from "../../core/env/env.js"
 import { parseJson } from "../../core/http/json.js"
 import type { MountedAnswer, MountedRequest } from "../../core/http/mount.js"

@@ -2,7 +2,7 @@
 import type { Admin } from "../../client/admin/admin.js"
 import type { CommittedOffset, NewOffset } from "../../client/admin/group-offsets.js"
 import type { ListedGroup } from "../../client/admin/groups.js"
-import { nameOf, type Result, type TopicPartition } from "../../client/admin/routing.js"
+import { nameOf, type Result, type TopicPartition } from "../../client/cluster/routing.js"
 import type { ShareOffset } from "../../client/admin/share-groups.js"
 import type { ClientError } from "../../client/errors.js"
 import { chunks } from "./chunks.js"

@@ -1,7 +1,7 @@
 /** Reads and changes the settings of many topics or groups, in a cluster that may refuse some values. */
 import type { Admin } from "../../client/admin/admin.js"
 import type { ConfigChange, ConfigEntry, ConfigResource } from "../../client/admin/configs.js"
-import type { Result } from "../../client/admin/routing.js"
+import type { Result } from "../../client/cluster/routing.js"
 import type { ClientError } from "../../client/errors.js"
 
 const resourcesPerRequestMax = 200

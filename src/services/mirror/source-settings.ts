@@ -1,7 +1,7 @@
 /** Reads the settings that the copies of topics must have. `client/admin/mirror-rules.ts` decides which ones. */
 import type { Admin } from "../../client/admin/admin.js"
 import { copiedSettings, oldTimestampLimit } from "../../client/admin/mirror-rules.js"
-import type { Result } from "../../client/admin/routing.js"
+import type { Result } from "../../client/cluster/routing.js"
 
 const topicsPerRequestMax = 200
 

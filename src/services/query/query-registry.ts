@@ -1,6 +1,6 @@
 /** Finds the schemas of the sources of `ottla query`, registers those of its results, and converts their records. */
 import type { ConsumerRecord } from "../../client/record.js"
-import { isForeignResponse, SchemaMismatchError, SchemaRegistryError } from "../../client/schema/errors.js"
+import { isForeignResponse, SchemaMismatchError, SchemaRegistryError } from "../../client/schema-errors.js"
 import { LoadingCache } from "../../client/schema/loading-cache.js"
 import type { SchemaReader } from "../../client/schema/reader.js"
 import { sourceOf } from "../../client/schema/references.js"

@@ -6,7 +6,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { forKeys, jsonCodecs, type LoadedCodec } from "../../client/typed/codec-origins.js"
 import { covers } from "../../client/schema/covers.js"
-import { SchemaMismatchError } from "../../client/schema/errors.js"
+import { SchemaMismatchError } from "../../client/schema-errors.js"
 import { prefixBytes } from "../../client/schema/wire-format.js"
 import { validateStored } from "../../client/typed/stored-types.js"
 import { checkNoLoss } from "../../core/schema/json/losses.js"

@@ -1,7 +1,7 @@
 /** Lets a `schema()` codec that registers nothing write a repartition topic with the schema of its source topic. */
 import type { LoadRequest, RegistryOrigin } from "../../client/typed/codec-origins.js"
 import { covers } from "../../client/schema/covers.js"
-import { SchemaMismatchError } from "../../client/schema/errors.js"
+import { SchemaMismatchError } from "../../client/schema-errors.js"
 import { inTopic } from "../../client/typed/topic.js"
 import type { AnyCodec } from "../stores/store-codec.js"
 import type { Format, Opened } from "./stored-codec.js"

@@ -5,7 +5,7 @@
  */
 import { jsonCodecs, registryCodecs } from "../../client/typed/codec-origins.js"
 import type { ConsumerRecord } from "../../client/record.js"
-import { SchemaRegistryError } from "../../client/schema/errors.js"
+import { SchemaRegistryError } from "../../client/schema-errors.js"
 import { idInPrefix } from "../../client/schema/wire-format.js"
 import { inTopic, isNotAboutRecord } from "../../client/typed/topic.js"
 import { StreamsError } from "../errors.js"

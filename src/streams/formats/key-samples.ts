@@ -6,7 +6,7 @@
  */
 import { createHash } from "node:crypto"
 import type { ConsumerRecord } from "../../client/record.js"
-import { isRegistryUnavailable } from "../../client/schema/errors.js"
+import { isRegistryUnavailable } from "../../client/schema-errors.js"
 import type { TopicCodec } from "../../client/typed/codecs.js"
 import { inTopic } from "../../client/typed/topic.js"
 import { murmur2, partitionOfKey } from "../../core/base/murmur2.js"

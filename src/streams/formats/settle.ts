@@ -3,7 +3,7 @@
  *
  * Invariant: a topic keeps its format while it has entries. So two versions can run at once, and a rollback works.
  */
-import { SchemaRegistryError } from "../../client/schema/errors.js"
+import { SchemaRegistryError } from "../../client/schema-errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import { StreamsError, TopologyError } from "../errors.js"
 import type { Plan } from "../plan/plan.js"

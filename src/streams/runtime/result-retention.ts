@@ -7,7 +7,7 @@
 import type { Admin } from "../../client/admin/admin.js"
 import type { ConsumerRecord } from "../../client/record.js"
 import { ClientError } from "../../client/errors.js"
-import { isRegistryUnavailable } from "../../client/schema/errors.js"
+import { isRegistryUnavailable } from "../../client/schema-errors.js"
 import { type RecordDecoder, Refused } from "../engine/record-decoder.js"
 
 const dayMs = 86_400_000

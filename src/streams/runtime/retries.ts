@@ -1,6 +1,6 @@
 /** Decides whether and when work that could not be committed is tried again. */
 import { AuthenticationError, ClientError } from "../../client/errors.js"
-import { isRegistryUnavailable } from "../../client/schema/errors.js"
+import { isRegistryUnavailable } from "../../client/schema-errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import type { Env } from "../../core/env/env.js"
 import { backoffMs, Pauses } from "../../core/env/waiting.js"

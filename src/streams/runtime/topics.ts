@@ -10,7 +10,7 @@ import {
 import { zeroUuid } from "../../core/base/ids.js"
 import type { Admin } from "../../client/admin/admin.js"
 import { allows } from "../../client/admin/diagnosis/inquirer.js"
-import type { CallOptions } from "../../client/admin/routing.js"
+import type { CallOptions } from "../../client/cluster/routing.js"
 import type { Cluster } from "../../client/cluster/cluster.js"
 import { BrokerError, ClosedError } from "../../client/errors.js"
 import type { Env } from "../../core/env/env.js"

@@ -1,5 +1,5 @@
 /** Tells the author of a query how to continue after a record has stopped it. */
-import { SchemaRegistryError } from "../../client/schema/errors.js"
+import { SchemaRegistryError } from "../../client/schema-errors.js"
 import { thrownText } from "../../client/thrown-text.js"
 import { type Failure, failureText, recordText, StreamsError } from "../errors.js"
 

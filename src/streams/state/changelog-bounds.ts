@@ -1,7 +1,7 @@
 /** Asks the brokers where a changelog starts and ends, and decides whether stored entries can be continued. */
 import { Admin } from "../../client/admin/admin.js"
 import { truncationOffsets } from "../../client/admin/epoch-ends.js"
-import { Routing } from "../../client/admin/routing.js"
+import { Routing } from "../../client/cluster/routing.js"
 import type { Cluster } from "../../client/cluster/cluster.js"
 import { ClientError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"

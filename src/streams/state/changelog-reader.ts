@@ -2,7 +2,7 @@
 import { inBackground } from "../../client/background.js"
 import type { Cluster } from "../../client/cluster/cluster.js"
 import { Fetcher } from "../../client/consumer/fetcher.js"
-import type { Position } from "../../client/consumer/position.js"
+import type { Position } from "../../client/positions/position.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import type { WriteBuffers } from "./write-buffers.js"
 

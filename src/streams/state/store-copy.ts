@@ -3,7 +3,7 @@
  *
  * Invariant: without its uncommitted writes, the store is the result of the records before `#checkpoint`.
  */
-import type { Position } from "../../client/consumer/position.js"
+import type { Position } from "../../client/positions/position.js"
 import type { ConsumerRecord } from "../../client/record.js"
 import { ClosedError } from "../../client/errors.js"
 import { thrownText } from "../../client/thrown-text.js"

@@ -1,6 +1,6 @@
 /** Makes the changes that users and faults can make to one cluster. Each value begins with the cluster's name. */
 import type { Acl } from "../../../src/client/admin/acls.js"
-import type { TopicPartition } from "../../../src/client/admin/routing.js"
+import type { TopicPartition } from "../../../src/client/cluster/routing.js"
 import type { ProducerRecord } from "../../../src/client/producer-record.js"
 import type { SimulatedNode } from "../../../src/core/sim/node.js"
 import type { SeededRandom } from "../../../src/core/sim/random.js"

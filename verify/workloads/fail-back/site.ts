@@ -1,6 +1,6 @@
 /** One cluster of the fail-back workload with its clients, and everything that these clients see of it. */
 import type { Admin } from "../../../src/client/admin/admin.js"
-import type { Result } from "../../../src/client/admin/routing.js"
+import type { Result } from "../../../src/client/cluster/routing.js"
 import { ClientCore } from "../../../src/client/core.js"
 import { type Isolation, Lookup } from "../../../src/client/cluster/lookup.js"
 import { parseBootstrap } from "../../../src/client/options/options.js"

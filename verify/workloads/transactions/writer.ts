@@ -6,8 +6,8 @@
  */
 import type { ClientCore } from "../../../src/client/core.js"
 import { TransactionError } from "../../../src/client/errors.js"
-import type { Transaction as OpenTransaction } from "../../../src/client/producer/transaction.js"
-import type { TransactionalProducer } from "../../../src/client/producer/transactional-producer.js"
+import type { Transaction as OpenTransaction } from "../../../src/client/transactions/transaction.js"
+import type { TransactionalProducer } from "../../../src/client/transactions/transactional-producer.js"
 import type { SeededRandom } from "../../../src/core/sim/random.js"
 import type { World } from "../../../src/core/sim/world.js"
 import type { Transaction } from "../../checkers/transactions/effects.js"

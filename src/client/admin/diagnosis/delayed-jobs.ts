@@ -1,5 +1,5 @@
 /** Finds the delayed jobs of a share group. Kafka's protocol counts them as lag, but they are not behind. */
-import { nameOf, type TopicPartition } from "../routing.js"
+import { nameOf, type TopicPartition } from "../../cluster/routing.js"
 import type { TopicJobs } from "../topic-jobs.js"
 
 /** Returns a function that gives their number in a partition. */

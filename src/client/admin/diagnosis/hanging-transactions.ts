@@ -1,7 +1,7 @@
 /** Finds open transactions that no coordinator will end. Readers of committed records wait for them. */
 import { unusedName } from "../../../core/security/acl.js"
 import type { Admin } from "../admin.js"
-import { nameOf, type TopicPartition } from "../routing.js"
+import { nameOf, type TopicPartition } from "../../cluster/routing.js"
 import type { HangingTransaction } from "../transactions.js"
 
 export interface OpenTransaction extends HangingTransaction {

@@ -5,7 +5,7 @@
  */
 import type { BrokerId } from "../../../core/base/ids.js"
 import type { ClusterState, PartitionState, QuorumState } from "../cluster-state.js"
-import { nameOf } from "../routing.js"
+import { nameOf } from "../../cluster/routing.js"
 import { isVoterLagging } from "../../../core/base/thresholds.js"
 
 export type ProblemKind =

@@ -5,7 +5,7 @@
  * of fewer partitions. The results are kept, and a later call continues with the partitions that are left.
  */
 import { byTopic } from "../../../core/base/group-by.js"
-import { Position } from "../../consumer/position.js"
+import { Position } from "../../positions/position.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { fetch } from "../../../core/protocol/messages/fetch.js"
 import { batchEnd } from "../../../core/protocol/record-batch.js"

@@ -1,5 +1,5 @@
 /** Remembers the offsets that earlier calls have seen, to find trends and members that do not commit. */
-import { nameOf } from "../routing.js"
+import { nameOf } from "../../cluster/routing.js"
 import type { GroupPartition } from "./types.js"
 import type { Trend } from "./facts.js"
 

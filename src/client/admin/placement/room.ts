@@ -9,7 +9,7 @@
 import { bytesText } from "../../../core/base/format.js"
 import type { BrokerId } from "../../../core/base/ids.js"
 import type { BrokerState, ClusterState, PartitionState } from "../cluster-state.js"
-import type { TopicPartition } from "../routing.js"
+import type { TopicPartition } from "../../cluster/routing.js"
 import { best, type Disk, disksOf, freeShares, isSmall, keepsFree, target } from "./layout.js"
 import { nameOf } from "./read-state.js"
 import { partitionBytes, type Usage } from "./usage.js"

@@ -6,7 +6,7 @@
 import type { Admin } from "../admin.js"
 import type { BrokerState } from "../cluster-state.js"
 import type { ConfigChange } from "../configs.js"
-import type { TopicPartition } from "../routing.js"
+import type { TopicPartition } from "../../cluster/routing.js"
 import { topicSettings } from "./read-state.js"
 import { brokersOfNode } from "./nodes.js"
 

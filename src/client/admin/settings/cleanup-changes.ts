@@ -1,6 +1,6 @@
 /** Finds the partitions that would keep less after a change of the settings of a topic or of brokers. */
 import type { ConfigChange, ConfigEntry, ConfigResource } from "../configs.js"
-import type { TopicPartition } from "../routing.js"
+import type { TopicPartition } from "../../cluster/routing.js"
 import { type BrokerLayers, type ConfigValues, topicConfigText } from "../../../core/config/config-layers.js"
 import type { Admin } from "../admin.js"
 

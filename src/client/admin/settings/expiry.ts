@@ -10,7 +10,7 @@ import type { ConfigChange, ConfigResource } from "../configs.js"
 import { type Inquirer, inquirerOf } from "../diagnosis/inquirer.js"
 import { RecordCounter } from "../record-counts.js"
 import type { OffsetAt } from "../records.js"
-import { nameOf } from "../routing.js"
+import { nameOf } from "../../cluster/routing.js"
 import { changesCleanup, type StricterPartition, stricterPartitions } from "./cleanup-changes.js"
 
 const topicsNamedMax = 5

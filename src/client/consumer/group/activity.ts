@@ -6,7 +6,7 @@ import type { Env } from "../../../core/env/env.js"
 import { BatchLimit } from "../../progress/batch-limit.js"
 import { CallSizes } from "../../progress/call-sizes.js"
 import { placeText, type RecordInWork, StuckRecords } from "../../progress/stuck-records.js"
-import type { Position } from "../position.js"
+import type { Position } from "../../positions/position.js"
 import type { Processed } from "./processed.js"
 
 export interface ActivityOptions {

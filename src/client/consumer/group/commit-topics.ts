@@ -8,7 +8,7 @@ import { zeroUuid } from "../../../core/base/ids.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { metadata } from "../../../core/protocol/messages/metadata.js"
 import type { Coordinator } from "../../cluster/coordinator.js"
-import type { TopicLife } from "../topic-life.js"
+import type { TopicLife } from "../../positions/topic-life.js"
 
 export const recreatedText = (topic: string): string =>
   `the topic ${topic} was created again, and the offset is one of the deleted topic`

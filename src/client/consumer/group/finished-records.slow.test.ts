@@ -3,7 +3,7 @@ import { test } from "node:test"
 import * as fc from "fast-check"
 import { seededInt } from "../../../core/protocol/testdata/random.js"
 import type { ConsumerRecord } from "../../record.js"
-import { finishedIn, finishedText } from "./finished-records.js"
+import { finishedIn, finishedText } from "../../positions/finished-records.js"
 import { type GroupConfig, type GroupWorld, inGroupWorld, type Member } from "./fixtures/group-world.js"
 
 const finishedOf = (offset: number, lengths: readonly (readonly [number, number])[]) => {

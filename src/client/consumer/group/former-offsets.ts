@@ -3,9 +3,9 @@
  *
  * Such an offset is among those that the member has reached in the old topic, and after those of the new one.
  */
-import type { Position } from "../position.js"
+import type { Position } from "../../positions/position.js"
 import type { TopicPartition } from "../record-reader.js"
-import type { TopicLife } from "../topic-life.js"
+import type { TopicLife } from "../../positions/topic-life.js"
 import { partitionKey } from "./membership.js"
 
 interface Former {

@@ -7,7 +7,7 @@
 import type { Env, Timer } from "../../../core/env/env.js"
 import { inBackground } from "../../background.js"
 import { ClientError } from "../../errors.js"
-import type { Position } from "../position.js"
+import type { Position } from "../../positions/position.js"
 import type { TopicPartition } from "../record-reader.js"
 import { partitionKey } from "./membership.js"
 import type { GroupOffsets } from "./offsets.js"

@@ -8,8 +8,8 @@ import { unlessAborted } from "../../abort.js"
 import { Admin } from "../../admin/admin.js"
 import type { Cluster } from "../../cluster/cluster.js"
 import { ClientError } from "../../errors.js"
-import { ensureDeadLetterTopic } from "../../queue/letter-topic.js"
-import { patiently } from "../../queue/patiently.js"
+import { ensureDeadLetterTopic } from "../../admin/letter-topic.js"
+import { patiently } from "../../admin/patiently.js"
 
 const callMsMax = 5_000
 const creationMsMax = 30_000

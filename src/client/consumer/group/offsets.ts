@@ -16,7 +16,7 @@ import type { Cluster } from "../../cluster/cluster.js"
 import { BrokerError, ClosedError, ConnectionError, GroupError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
 import type { Coordinator } from "../../cluster/coordinator.js"
-import type { TopicLife } from "../topic-life.js"
+import type { TopicLife } from "../../positions/topic-life.js"
 import { missingTopics } from "./commit-topics.js"
 import { type Identity, type Membership, partitionKey } from "./membership.js"
 

@@ -10,7 +10,7 @@ import { Handlers, type HandlersOptions, stopMsDefault } from "../../handlers/ha
 import type { Producer } from "../../producer/producer.js"
 import type { LoopTurn } from "../../progress/loop-turn.js"
 import type { Fetcher } from "../fetcher.js"
-import type { Position } from "../position.js"
+import type { Position } from "../../positions/position.js"
 import type { ConsumerRecord } from "../../record.js"
 import type { Taken } from "../record-reader.js"
 import type { Activity } from "./activity.js"

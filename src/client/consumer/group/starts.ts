@@ -1,12 +1,12 @@
 /** Decides where a member starts in a partition, and what its commits must tell the next member for that. */
 import type { Cluster } from "../../cluster/cluster.js"
-import type { Position } from "../position.js"
+import type { Position } from "../../positions/position.js"
 import type { Reset } from "../../options/options.js"
 import type { TopicPartition } from "../record-reader.js"
 import type { TopicLives } from "../topic-lives.js"
-import type { TopicLife } from "../topic-life.js"
+import type { TopicLife } from "../../positions/topic-life.js"
 import { AddedPartitions } from "./added-partitions.js"
-import { noteIn, storedIn, withNote, withoutNote } from "./commit-notes.js"
+import { noteIn, storedIn, withNote, withoutNote } from "../../positions/commit-notes.js"
 import { partitionKey } from "./membership.js"
 import type { CommittedOffset, GroupOffsets, OffsetToCommit } from "./offsets.js"
 

@@ -6,7 +6,7 @@
  */
 import { groupBy } from "../../../core/base/group-by.js"
 import { pause } from "../../../core/env/waiting.js"
-import { isNotFound } from "../../admin/routing.js"
+import { isNotFound } from "../../cluster/routing.js"
 import { headerPrefix } from "../../consumer/group/failed-records.js"
 import { untraced } from "../../options/options.js"
 import { type DeadLetter, letterHeader, type LetterTopic, resultOf } from "./letters.js"

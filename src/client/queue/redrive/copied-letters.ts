@@ -8,7 +8,7 @@ import { batchBaseSequence, batchLastOffset } from "../../../core/protocol/batch
 import { Errors } from "../../../core/protocol/errors.js"
 import { fetch } from "../../../core/protocol/messages/fetch.js"
 import { batchesIn } from "../../../core/protocol/record-batch.js"
-import { outcome, Routing } from "../../admin/routing.js"
+import { outcome, Routing } from "../../cluster/routing.js"
 import { TimeoutError } from "../../errors.js"
 import type { DeadLetter, LetterTopic } from "./letters.js"
 

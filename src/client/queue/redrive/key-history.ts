@@ -5,7 +5,7 @@
  * record of the key at a higher offset is newer than the job, also in a topic that was created again.
  */
 import { groupBy } from "../../../core/base/group-by.js"
-import { isNotFound } from "../../admin/routing.js"
+import { isNotFound } from "../../cluster/routing.js"
 import { untraced, withoutWaiting } from "../../options/options.js"
 import { appendedHeader } from "./appends.js"
 import { type DeadLetter, type LetterTopic, lettersAfter, resultOf } from "./letters.js"

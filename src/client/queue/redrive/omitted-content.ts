@@ -5,7 +5,7 @@
  * Invariant: a letter takes nothing from another record at its offset, as in a topic that was created again.
  */
 import { groupBy } from "../../../core/base/group-by.js"
-import { isNotFound } from "../../admin/routing.js"
+import { isNotFound } from "../../cluster/routing.js"
 import { headerPrefix } from "../../consumer/group/failed-records.js"
 import type { ConsumerRecord } from "../../record.js"
 import { untraced } from "../../options/options.js"

@@ -4,7 +4,7 @@
  * Invariant: a letter is left out only for a tombstone of its key, or for another job or value that takes its place.
  */
 import { queueRulesOf } from "../../../core/config/queue-rules.js"
-import { isNotFound } from "../../admin/routing.js"
+import { isNotFound } from "../../cluster/routing.js"
 import { redrivenOf } from "../../../core/protocol/job-headers.js"
 import { KeyHistories, type KeyHistory } from "./key-history.js"
 import type { LeftOutReason } from "./left-out.js"

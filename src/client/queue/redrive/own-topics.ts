@@ -1,7 +1,7 @@
 /** Creates the topics of a redrive, as durable as the dead-letter topic and `sources`. */
-import { isNotFound } from "../../admin/routing.js"
+import { isNotFound } from "../../cluster/routing.js"
 import { ClientError } from "../../errors.js"
-import { createTopicFor } from "../letter-topic.js"
+import { createTopicFor } from "../../admin/letter-topic.js"
 import { mayRead, mayWrite, permitted } from "../retry-topics.js"
 import type { LetterTopic } from "./letters.js"
 

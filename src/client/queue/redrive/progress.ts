@@ -6,7 +6,7 @@
  */
 import { redriveSuffix } from "../../../core/config/letter-topics.js"
 import type { NewOffset } from "../../admin/group-offsets.js"
-import { isNotFound } from "../../admin/routing.js"
+import { isNotFound } from "../../cluster/routing.js"
 import { ClientError } from "../../errors.js"
 import type { ProducerRecord } from "../../producer-record.js"
 import { topicNameFor } from "../../../core/config/letter-topics.js"

@@ -1,7 +1,7 @@
 /** Asks the leader of a partition which jobs of a queue wait there. */
 import { zeroUuid } from "../../../core/base/ids.js"
 import { describeJobs, listedStates } from "../../../core/protocol/messages/queue-jobs.js"
-import { outcome, Routing } from "../../admin/routing.js"
+import { outcome, Routing } from "../../cluster/routing.js"
 import type { LetterTopic } from "./letters.js"
 
 const pageMsMax = 60_000

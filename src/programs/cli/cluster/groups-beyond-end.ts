@@ -1,7 +1,7 @@
 /**
  * Moves groups back to the end of recovered partitions. They would otherwise skip the new records below their offsets.
  */
-import type { TopicPartition } from "../../../client/admin/routing.js"
+import type { TopicPartition } from "../../../client/cluster/routing.js"
 import { ClientError } from "../../../client/errors.js"
 import { nameOf } from "../../../client/admin/placement/read-state.js"
 import type { Session } from "./session.js"

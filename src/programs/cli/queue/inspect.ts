@@ -1,7 +1,7 @@
 /** `ottla queue peek`, `redrive` and `drop`. */
 import { isUtf8 } from "node:buffer"
 import { answerMsMax, withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
-import { isNotFound } from "../../../client/admin/routing.js"
+import { isNotFound } from "../../../client/cluster/routing.js"
 import type { DeadLetter, DeadLetters } from "../../../client/index.js"
 import { findLetters } from "../../../client/queue/find-letters.js"
 import { includeOutdatedText } from "../../../client/queue/redrive/left-out.js"

@@ -1,6 +1,6 @@
 /** Sends records in transactions, and commits each transaction after a given time. */
 import type { ProducerRecord, Transaction } from "../../../client/index.js"
-import type { TransactionalProducer } from "../../../client/producer/transactional-producer.js"
+import type { TransactionalProducer } from "../../../client/transactions/transactional-producer.js"
 import type { Clock } from "../../../core/env/env.js"
 import type { PacedDelivery } from "./paced-sender.js"
 

@@ -1,7 +1,7 @@
 /** Turns a `.proto` file into a schema with a reference for each import. The subject of an import is its path. */
 import { existsSync } from "node:fs"
 import { dirname, join, resolve } from "node:path"
-import { SchemaRegistryError } from "../../../client/schema/errors.js"
+import { SchemaRegistryError } from "../../../client/schema-errors.js"
 import { inContextOf, referencesMax } from "../../../client/schema/references.js"
 import type { RegistryClient, SchemaText } from "../../../client/schema/registry-client.js"
 import { InvalidSchemaError, type SchemaReference } from "../../../core/schema/format.js"

@@ -2,7 +2,7 @@
 import { defaultRegistry } from "../../command/default-addresses.js"
 import type { ConsumerRecord, ProducerRecord } from "../../../client/index.js"
 import type { Bytes } from "../../../client/record.js"
-import { SchemaMismatchError } from "../../../client/schema/errors.js"
+import { SchemaMismatchError } from "../../../client/schema-errors.js"
 import type { SchemaReader } from "../../../client/schema/reader.js"
 import { Serde } from "../../../client/schema/serde.js"
 import type { SchemaWriter } from "../../../client/schema/writer.js"

@@ -1,6 +1,6 @@
 /** `ottla schema register` and `check`. */
 import { breaksOf, comparedIn } from "../../../client/schema/breaks.js"
-import { SchemaRegistryError } from "../../../client/schema/errors.js"
+import { SchemaRegistryError } from "../../../client/schema-errors.js"
 import { CommandError, exitCodes } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
 import { jsonText, printChanges, printLines } from "../output.js"

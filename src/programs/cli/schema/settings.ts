@@ -1,5 +1,5 @@
 /** `ottla schema config` and `mode`. Both print what applies after the change. */
-import { SchemaRegistryError } from "../../../client/schema/errors.js"
+import { SchemaRegistryError } from "../../../client/schema-errors.js"
 import type { RegistryMode } from "../../../client/schema/registry-client.js"
 import type { CompatibilityLevel } from "../../../core/schema/compatibility.js"
 import { confirm } from "../confirm.js"

@@ -1,6 +1,6 @@
 /** `ottla schema list`, `get` and `delete`. */
 import { ClientError, ConfigError } from "../../../client/errors.js"
-import { SchemaRegistryError } from "../../../client/schema/errors.js"
+import { SchemaRegistryError } from "../../../client/schema-errors.js"
 import type { RegistryClient } from "../../../client/schema/registry-client.js"
 import { requestEach } from "../../../client/schema/request-each.js"
 import { schemaLines } from "../../../core/schema/schema-lines.js"

@@ -1,5 +1,5 @@
 /** Creates a missing topic for `ottla produce` and `ottla consume --group`, by the same rule as the HTTP API. */
-import { isNotFound } from "../../../client/admin/routing.js"
+import { isNotFound } from "../../../client/cluster/routing.js"
 import { parseBootstrap } from "../../../client/options/options.js"
 import { connectionSecurity } from "../../../client/options/security-options.js"
 import { NotFoundError } from "../../command/errors.js"

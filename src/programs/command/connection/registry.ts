@@ -1,6 +1,6 @@
 /** Decides from flags, environment variables and profiles which schema registry a command uses, and its login. */
 import { defaultRegistry } from "../default-addresses.js"
-import { SchemaRegistryError } from "../../../client/schema/errors.js"
+import { SchemaRegistryError } from "../../../client/schema-errors.js"
 import { RegistryClient } from "../../../client/schema/registry-client.js"
 import {
   type RegistryOptions,

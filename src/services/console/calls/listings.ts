@@ -1,7 +1,7 @@
 /** Lists the groups and transactional ids of the brokers that respond. Listings cause no refusal in the audit log. */
 import { answerMsMax, metadataOf, perUser } from "../../../client/admin/diagnosis/inquirer.js"
 import type { ListedGroup } from "../../../client/admin/groups.js"
-import { accept } from "../../../client/admin/routing.js"
+import { accept } from "../../../client/cluster/routing.js"
 import { ClientError } from "../../../client/errors.js"
 import { listGroups } from "../../../core/protocol/messages/list-groups.js"
 import { listTransactions } from "../../../core/protocol/messages/list-transactions.js"

@@ -6,7 +6,7 @@ import {
 } from "../../../client/admin/diagnosis/hanging-transactions.js"
 import { allows, metadataOf, quickAdmin, readable, withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
 import { hasOffsets, offsetsTest } from "../../../client/admin/diagnosis/pending-offsets.js"
-import { nameOf } from "../../../client/admin/routing.js"
+import { nameOf } from "../../../client/cluster/routing.js"
 import type { TransactionDescription } from "../../../client/admin/transactions.js"
 import type { Handlers, UserClients } from "../handler.js"
 import type { Place } from "../shared/groups.js"

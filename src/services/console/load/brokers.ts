@@ -2,7 +2,7 @@
 import { allows } from "../../../client/admin/diagnosis/inquirer.js"
 import { type Capabilities, capabilitiesOf, noCapabilities } from "../../../client/cluster/capabilities.js"
 import type { Cluster } from "../../../client/cluster/cluster.js"
-import { accept } from "../../../client/admin/routing.js"
+import { accept } from "../../../client/cluster/routing.js"
 import { BrokerError } from "../../../client/errors.js"
 import { Errors } from "../../../core/protocol/errors.js"
 import { describeCluster } from "../../../core/protocol/messages/describe-cluster.js"

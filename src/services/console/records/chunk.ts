@@ -1,5 +1,5 @@
 /** Decodes the batches that a broker has returned for one partition, and skips those that cannot be read. */
-import { Position } from "../../../client/consumer/position.js"
+import { Position } from "../../../client/positions/position.js"
 import type { ConsumerRecord } from "../../../client/record.js"
 import { UnreadableError } from "../../../client/errors.js"
 import type { FetchedPartition } from "../../../client/cluster/lookup.js"

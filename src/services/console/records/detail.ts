@@ -1,6 +1,6 @@
 /** Reads one record completely, with its stored bytes and the subjects of its schemas. */
 import type { ConsumerRecord } from "../../../client/record.js"
-import { SchemaRegistryError } from "../../../client/schema/errors.js"
+import { SchemaRegistryError } from "../../../client/schema-errors.js"
 import { lastHeader, schemaHeaderNames, unframe } from "../../../client/schema/wire-format.js"
 import { Problem } from "../../../core/http/problem.js"
 import type { UserClients } from "../handler.js"

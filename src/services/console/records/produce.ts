@@ -1,7 +1,7 @@
 /** Stores one record, and says whether it is stored if that fails. */
 import { withoutLogicalTypeHint } from "../../../core/schema/avro/mismatch.js"
 import { ClientError } from "../../../client/errors.js"
-import { SchemaMismatchError } from "../../../client/schema/errors.js"
+import { SchemaMismatchError } from "../../../client/schema-errors.js"
 import { badField, Problem } from "../../../core/http/problem.js"
 import { InvalidSchemaError } from "../../../core/schema/format.js"
 import { exampleOf } from "../../../core/schema/typed/example.js"

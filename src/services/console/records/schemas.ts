@@ -1,7 +1,7 @@
 /** Decodes keys or values with the schemas of the registry for one call, and avoids requests that would fail again. */
 import type { ConsumerRecord } from "../../../client/record.js"
 import { ClientError } from "../../../client/errors.js"
-import { SchemaMismatchError, SchemaRegistryError } from "../../../client/schema/errors.js"
+import { SchemaMismatchError, SchemaRegistryError } from "../../../client/schema-errors.js"
 import type { SchemaReader } from "../../../client/schema/reader.js"
 import { Serde } from "../../../client/schema/serde.js"
 import { lastHeader, schemaHeaderNames, unframe } from "../../../client/schema/wire-format.js"

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { Lookup } from "../../../client/cluster/lookup.js"
-import { Position } from "../../../client/consumer/position.js"
+import { Position } from "../../../client/positions/position.js"
 import { inRecordsWorld, newest, oldest, valuesOf } from "./fixtures/records-world.js"
 
 const numbers = (count: number): number[] => [...Array(count).keys()]

@@ -1,5 +1,5 @@
 /** The places of records in the requests of a group. */
-import type { TopicLife } from "../../../client/consumer/topic-life.js"
+import type { TopicLife } from "../../../client/positions/topic-life.js"
 
 export interface Partition {
   readonly topic: string

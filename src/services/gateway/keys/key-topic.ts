@@ -1,7 +1,7 @@
 /** Creates the topic of `key-log.ts`, and appends to it with the rights of one caller. */
 import type { Buffer } from "node:buffer"
 import type { Admin } from "../../../client/admin/admin.js"
-import { isNotFound } from "../../../client/admin/routing.js"
+import { isNotFound } from "../../../client/cluster/routing.js"
 import type { ClientError } from "../../../client/errors.js"
 import type { Lookup } from "../../../client/cluster/lookup.js"
 import type { Producer } from "../../../client/producer/producer.js"

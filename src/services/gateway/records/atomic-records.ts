@@ -8,7 +8,7 @@ import type { Env } from "../../../core/env/env.js"
 import { BrokerError, ClientError, notStored, TimeoutError, TransactionError } from "../../../client/errors.js"
 import type { ProducerRecord } from "../../../client/producer-record.js"
 import type { RecordMetadata } from "../../../client/record.js"
-import type { TransactionalProducer, TransactionOwner } from "../../../client/producer/transactional-producer.js"
+import type { TransactionalProducer, TransactionOwner } from "../../../client/transactions/transactional-producer.js"
 import { pause } from "../../../core/env/waiting.js"
 
 /** Producers, and so transactions at the same time. Further requests wait. */

@@ -10,7 +10,7 @@ import * as v from "valibot"
 import { answerBytesMax, answerRecordsMax } from "../limits.js"
 import { earliestTimestamp, type Isolation, isolations, latestTimestamp } from "../../../client/cluster/lookup.js"
 import type { PositionReason } from "../../../client/follow/position-error.js"
-import type { TopicIds } from "../../../client/consumer/topic-life.js"
+import type { TopicIds } from "../../../client/positions/topic-life.js"
 import {
   checkedTime,
   logicalTypesSchema,

@@ -2,7 +2,7 @@
 import type { ConsumerRecord } from "../../../client/record.js"
 import { ClientError } from "../../../client/errors.js"
 import type { ProducerRecord } from "../../../client/producer-record.js"
-import { SchemaMismatchError, SchemaRegistryError } from "../../../client/schema/errors.js"
+import { SchemaMismatchError, SchemaRegistryError } from "../../../client/schema-errors.js"
 import { LoadingCache } from "../../../client/schema/loading-cache.js"
 import { cachedSchemasMax } from "../../../client/schema/registry-client.js"
 import { renewed, serdeMsMax } from "../../../client/schema/renewed.js"

@@ -3,10 +3,10 @@
  * reader of the client, and those at the same position also the bytes.
  */
 import { Buffer } from "node:buffer"
-import type { TopicIds } from "../../../client/consumer/topic-life.js"
+import type { TopicIds } from "../../../client/positions/topic-life.js"
 import { heartbeatMsDefault, pieceBytesMax, positionEvent, reloadEvent } from "../../../client/follow/events.js"
 import type { PositionReason } from "../../../client/follow/position-error.js"
-import type { Jump } from "../../../client/consumer/position.js"
+import type { Jump } from "../../../client/positions/position.js"
 import { Jumped, SharedReader, type SharingRules, TopicReplaced } from "../../../client/follow/shared-reader.js"
 import { type Run, type Subscription, sizeOf } from "../../../client/follow/subscription.js"
 import { problemOf } from "../../../client/http-problems.js"

@@ -6,7 +6,7 @@
  * value is a part of the topic's id.
  */
 import { Buffer } from "node:buffer"
-import type { TopicIds } from "../../../client/consumer/topic-life.js"
+import type { TopicIds } from "../../../client/positions/topic-life.js"
 import { crc32c } from "../../../core/base/crc32c.js"
 import { zeroUuid } from "../../../core/base/ids.js"
 

@@ -4,7 +4,7 @@
  * Equal settings of the group are not enough: the letters also depend on their topic and on the brokers.
  */
 import type { Admin } from "../../../client/admin/admin.js"
-import { isNotFound } from "../../../client/admin/routing.js"
+import { isNotFound } from "../../../client/cluster/routing.js"
 import { kafkaLettersLevel, kafkaLetterTopicProblem } from "../../../core/config/kafka-letters.js"
 import type { Comparing } from "./subject.js"
 

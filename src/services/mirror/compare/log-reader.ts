@@ -1,6 +1,6 @@
 /** Reads committed records of one cluster for a comparison, within a budget of bytes and time. */
 import type { Admin } from "../../../client/admin/admin.js"
-import { nameOf, type TopicPartition } from "../../../client/admin/routing.js"
+import { nameOf, type TopicPartition } from "../../../client/cluster/routing.js"
 import type { ConsumerRecord } from "../../../client/record.js"
 import { TimeoutError } from "../../../client/errors.js"
 import { earliestTimestamp, Lookup } from "../../../client/cluster/lookup.js"

@@ -2,7 +2,7 @@
 import type { Admin } from "../../../client/admin/admin.js"
 import type { SourceEnds } from "../../../client/admin/mirror-gate.js"
 import { mirrorMetadata } from "../../../client/admin/mirror-requests.js"
-import { Routing, type TopicPartition } from "../../../client/admin/routing.js"
+import { Routing, type TopicPartition } from "../../../client/cluster/routing.js"
 import { byTopic } from "../../../core/base/group-by.js"
 import { ClientError } from "../../../client/errors.js"
 import { requestError } from "./findings.js"

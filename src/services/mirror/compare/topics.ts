@@ -2,7 +2,7 @@
 import type { Admin } from "../../../client/admin/admin.js"
 import { schemasTopic } from "../../../client/admin/mirror-gate.js"
 import { matching, patternsOf, topicFilter } from "../../../client/admin/mirror-rules.js"
-import { nameOf, type TopicPartition } from "../../../client/admin/routing.js"
+import { nameOf, type TopicPartition } from "../../../client/cluster/routing.js"
 import { ClientError } from "../../../client/errors.js"
 import { mirrorText } from "../../../core/config/mirror-configs.js"
 import { counted } from "./findings.js"

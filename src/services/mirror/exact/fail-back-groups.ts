@@ -5,7 +5,7 @@
  * members, gets a mark of its own before that of the topic is removed.
  */
 import type { CommittedOffset, NewOffset } from "../../../client/admin/group-offsets.js"
-import { nameOf, type TopicPartition } from "../../../client/admin/routing.js"
+import { nameOf, type TopicPartition } from "../../../client/cluster/routing.js"
 import type { ClientError } from "../../../client/errors.js"
 import { partitionMirror } from "../../../broker/metadata/mirrors.js"
 import { chunks } from "../chunks.js"

@@ -2,7 +2,7 @@
 import { zeroUuid } from "../../../core/base/ids.js"
 import type { Admin } from "../../../client/admin/admin.js"
 import { changeMirror, type TopicChange } from "../../../client/admin/mirror-requests.js"
-import { accept, outcome, type Result, type Routing } from "../../../client/admin/routing.js"
+import { accept, outcome, type Result, type Routing } from "../../../client/cluster/routing.js"
 import type { MirrorSettings } from "../../../core/config/mirror-configs.js"
 import type { Env } from "../../../core/env/env.js"
 import type { MetadataImage, TopicImage } from "../../../broker/metadata/image.js"

@@ -8,7 +8,7 @@ import type { PublishedMetadata } from "../../../broker/requests/published-metad
 import type { MirrorTasks } from "../../../broker/requests/services.js"
 import type { ComparisonRequest } from "../../../client/admin/mirror-gate.js"
 import { matching, type NameFilter } from "../../../client/admin/mirror-rules.js"
-import { Routing } from "../../../client/admin/routing.js"
+import { Routing } from "../../../client/cluster/routing.js"
 import { ClientCore } from "../../../client/core.js"
 import { type MirrorSettings, mirrorNumber, mirrorText, sourceAddresses } from "../../../core/config/mirror-configs.js"
 import type { Env } from "../../../core/env/env.js"

@@ -5,11 +5,11 @@
  * again: the next one aborts the transaction and fences all requests that are still on their way.
  */
 import { byTopic } from "../../../core/base/group-by.js"
-import { nameOf, type TopicPartition } from "../../../client/admin/routing.js"
+import { nameOf, type TopicPartition } from "../../../client/cluster/routing.js"
 import type { Lane } from "../../../client/cluster/cluster.js"
 import { BrokerError, ClosedError, ConnectionError } from "../../../client/errors.js"
 import type { ProducerIdentity } from "../../../client/producer/partition-queue.js"
-import { isFenced, TransactionRequests, transactionErrorOf } from "../../../client/producer/transaction-requests.js"
+import { isFenced, TransactionRequests, transactionErrorOf } from "../../../client/transactions/transaction-requests.js"
 import { Pauses } from "../../../core/env/waiting.js"
 import { attributeBits, batchRecordCount, setInt32, setInt64 } from "../../../core/protocol/batch-header.js"
 import { errorByCode, Errors } from "../../../core/protocol/errors.js"

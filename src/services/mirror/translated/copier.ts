@@ -4,7 +4,7 @@
  * Only this loop stores state and applies orders, so both happen between two transactions. It ends at its first error:
  * the state in memory may then be ahead of the stored one.
  */
-import { nameOf } from "../../../client/admin/routing.js"
+import { nameOf } from "../../../client/cluster/routing.js"
 import { ClosedError } from "../../../client/errors.js"
 import { thrownText } from "../../../client/thrown-text.js"
 import { deferred, Pauses } from "../../../core/env/waiting.js"

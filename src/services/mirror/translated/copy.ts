@@ -1,5 +1,5 @@
 /** The copy of one partition: its progress, the fetched batches that wait for a transaction, and its states. */
-import type { TopicPartition } from "../../../client/admin/routing.js"
+import type { TopicPartition } from "../../../client/cluster/routing.js"
 import { isActive, type Wanted } from "./registry.js"
 import type { Runs } from "./runs.js"
 import { type Failure, keys, type Progress, silenceMsMax } from "./stored-state.js"

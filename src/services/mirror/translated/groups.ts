@@ -6,7 +6,7 @@
  */
 import type { CommittedOffset, NewOffset } from "../../../client/admin/group-offsets.js"
 import type { ListedGroup } from "../../../client/admin/groups.js"
-import { nameOf } from "../../../client/admin/routing.js"
+import { nameOf } from "../../../client/cluster/routing.js"
 import type { ClientError } from "../../../client/errors.js"
 import { isRetryTopic } from "../../../core/config/letter-topics.js"
 import { type Groups as ListedGroups, isShareGroup, listGroups, readOffsets, writeOffsets } from "../group-offsets.js"

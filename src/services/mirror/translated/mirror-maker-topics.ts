@@ -1,5 +1,5 @@
 /** Writes heartbeats, offset syncs and checkpoints as MirrorMaker 2 does, for the tools that read them. */
-import { nameOf } from "../../../client/admin/routing.js"
+import { nameOf } from "../../../client/cluster/routing.js"
 import type { Translated } from "./groups.js"
 import { activeCopies, type Link } from "./link.js"
 import {

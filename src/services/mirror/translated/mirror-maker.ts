@@ -3,7 +3,7 @@
  *
  * Source: Kafka's DefaultReplicationPolicy, IdentityReplicationPolicy, OffsetSync, Checkpoint and Heartbeat.
  */
-import type { TopicPartition } from "../../../client/admin/routing.js"
+import type { TopicPartition } from "../../../client/cluster/routing.js"
 import { Reader } from "../../../core/base/reader.js"
 import { Writer } from "../../../core/base/writer.js"
 

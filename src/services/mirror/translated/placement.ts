@@ -5,7 +5,7 @@
  * then continues after them. This is how a team returns to the cluster that it came from.
  */
 import { isDeepStrictEqual } from "node:util"
-import type { TopicPartition } from "../../../client/admin/routing.js"
+import type { TopicPartition } from "../../../client/cluster/routing.js"
 import type { ConsumerRecord } from "../../../client/record.js"
 import type { Link } from "./link.js"
 import type { Run } from "./runs.js"

@@ -7,7 +7,7 @@
 import { isDeepStrictEqual } from "node:util"
 import type { ConfigChange, ConfigEntry } from "../../../client/admin/configs.js"
 import { type NameFilter, noTimestampLimit } from "../../../client/admin/mirror-rules.js"
-import { isNotFound } from "../../../client/admin/routing.js"
+import { isNotFound } from "../../../client/cluster/routing.js"
 import { type Alteration, alterAccepted, describeAll, isAboutValue, type Refusal } from "../setting-changes.js"
 import type { Link } from "./link.js"
 import type { Definition, FinalSettings, Registry } from "./registry.js"

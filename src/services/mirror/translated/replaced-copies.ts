@@ -4,7 +4,7 @@
  * The epoch of a write is known only from metadata that may be old. So only the large step at a promotion counts.
  */
 import { truncationOffsets } from "../../../client/admin/epoch-ends.js"
-import { Routing } from "../../../client/admin/routing.js"
+import { Routing } from "../../../client/cluster/routing.js"
 import { stopIncrementMin } from "../../../core/protocol/mirror-states.js"
 import type { Copy } from "./copy.js"
 import type { Side } from "./side.js"

@@ -1,6 +1,6 @@
 /** One cluster of a mirror: its clients, and the reading and creating of whole topics. */
 import { Admin } from "../../../client/admin/admin.js"
-import { isNotFound, type Result, type TopicPartition } from "../../../client/admin/routing.js"
+import { isNotFound, type Result, type TopicPartition } from "../../../client/cluster/routing.js"
 import type { Cluster } from "../../../client/cluster/cluster.js"
 import type { ConsumerRecord } from "../../../client/record.js"
 import type { ClientCore } from "../../../client/core.js"

@@ -4,7 +4,7 @@
  * Memory: `bufferBytesMax` and one response per leader, and as much again in the running transaction.
  */
 import { byTopic } from "../../../core/base/group-by.js"
-import { nameOf } from "../../../client/admin/routing.js"
+import { nameOf } from "../../../client/cluster/routing.js"
 import type { Lane } from "../../../client/cluster/cluster.js"
 import type { FetchedPartition } from "../../../client/cluster/lookup.js"
 import { BrokerError } from "../../../client/errors.js"

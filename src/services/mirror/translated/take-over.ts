@@ -4,7 +4,7 @@
  * Kafka Connect stores the offset of the last copied record. Offset syncs name single records, so an offset between two
  * of them translates to the record after the first: consumers repeat some records and skip none.
  */
-import { nameOf } from "../../../client/admin/routing.js"
+import { nameOf } from "../../../client/cluster/routing.js"
 import { ConfigError } from "../../../client/errors.js"
 import type { Link } from "./link.js"
 import { offsetSyncOf, offsetSyncsTopic } from "./mirror-maker.js"

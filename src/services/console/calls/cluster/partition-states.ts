@@ -1,7 +1,7 @@
 /** Completes the metadata of partitions for the rules of health. A healthy cluster needs no further request. */
 import type { PartitionState } from "../../../../client/admin/cluster-state.js"
 import { allows, answerMsMax, type TopicMetadata, withoutResult } from "../../../../client/admin/diagnosis/inquirer.js"
-import { nameOf } from "../../../../client/admin/routing.js"
+import { nameOf } from "../../../../client/cluster/routing.js"
 import type { UserClients } from "../../handler.js"
 import { effectiveMinIsr } from "../../../../core/base/min-isr.js"
 

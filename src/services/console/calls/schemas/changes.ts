@@ -1,7 +1,7 @@
 /** Answers the calls that register and delete schemas, and set the compatibility. */
 import * as v from "valibot"
 import { withoutResult } from "../../../../client/admin/diagnosis/inquirer.js"
-import { SchemaRegistryError } from "../../../../client/schema/errors.js"
+import { SchemaRegistryError } from "../../../../client/schema-errors.js"
 import { compatibilityLevels } from "../../../../core/schema/compatibility.js"
 import type { Handlers } from "../../handler.js"
 import type { SchemaCalls } from "../../shared/schemas.js"

@@ -2,7 +2,7 @@
 import * as v from "valibot"
 import { allows } from "../../../../client/admin/diagnosis/inquirer.js"
 import { breaksOf, comparedIn } from "../../../../client/schema/breaks.js"
-import { SchemaOptionError, SchemaRegistryError } from "../../../../client/schema/errors.js"
+import { SchemaOptionError, SchemaRegistryError } from "../../../../client/schema-errors.js"
 import { inContextOf } from "../../../../client/schema/references.js"
 import type { RegistryClient, SchemaText } from "../../../../client/schema/registry-client.js"
 import { requestEach } from "../../../../client/schema/request-each.js"

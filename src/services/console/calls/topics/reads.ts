@@ -9,7 +9,7 @@ import {
   type TopicMetadata,
   withoutResult,
 } from "../../../../client/admin/diagnosis/inquirer.js"
-import { accept } from "../../../../client/admin/routing.js"
+import { accept } from "../../../../client/cluster/routing.js"
 import { Errors } from "../../../../core/protocol/errors.js"
 import { describeConfigs } from "../../../../core/protocol/messages/describe-configs.js"
 import type { Handlers, UserClients } from "../../handler.js"

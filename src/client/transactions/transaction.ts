@@ -14,13 +14,13 @@ import { partitionKey } from "../consumer/group/membership.js"
 import type { OffsetsOfGroup } from "../consumer/group/transactional-reading.js"
 import type { TopicPartition } from "../consumer/record-reader.js"
 import { BrokerError, ClientError, ConfigError, copyOf, GroupError, type Stored, TransactionError } from "../errors.js"
-import type { ProducerIdentity } from "./partition-queue.js"
-import type { Producer } from "./producer.js"
+import type { ProducerIdentity } from "../producer/partition-queue.js"
+import type { Producer } from "../producer/producer.js"
 import type { ProducerRecord } from "../producer-record.js"
 import type { RecordMetadata } from "../record.js"
-import type { TopicLife } from "../consumer/topic-life.js"
-import type { ReportedLog } from "./partition-queue.js"
-import type { ProducerControl } from "./sender-transactions.js"
+import type { TopicLife } from "../positions/topic-life.js"
+import type { ReportedLog } from "../producer/partition-queue.js"
+import type { ProducerControl } from "../producer/sender-transactions.js"
 import {
   expiredMessage,
   fencedMessage,

@@ -1,8 +1,8 @@
 /** Creates a topic for the dead letters or the retries of a group, as durable as the topics that it reads. */
 import { letterTopicFor, type TopicDurability, weaknesses } from "../../core/config/letter-topics.js"
 import type { Env } from "../../core/env/env.js"
-import type { Admin } from "../admin/admin.js"
-import { type GrowingTopic, mayGrow, type NewTopic } from "../admin/topics.js"
+import type { Admin } from "./admin.js"
+import { type GrowingTopic, mayGrow, type NewTopic } from "./topics.js"
 import { aboutOption, ClientError } from "../errors.js"
 
 /**

@@ -1,8 +1,8 @@
 /** Ends the operation of a sent record when the record is stored or has failed. */
 import type { Stored } from "../errors.js"
-import type { QueuedDelivery } from "../producer/deliveries.js"
-import type { PartitionQueue } from "../producer/partition-queue.js"
-import type { Operation } from "./operation.js"
+import type { QueuedDelivery } from "./deliveries.js"
+import type { PartitionQueue } from "./partition-queue.js"
+import type { Operation } from "../tracing/operation.js"
 
 export class TracedDelivery implements QueuedDelivery {
   queue: PartitionQueue | undefined

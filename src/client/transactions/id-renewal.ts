@@ -7,7 +7,7 @@
 import type { Env, Timer } from "../../core/env/env.js"
 import { inBackground } from "../background.js"
 import { ClientError, TransactionError } from "../errors.js"
-import type { ProducerIdentity } from "./partition-queue.js"
+import type { ProducerIdentity } from "../producer/partition-queue.js"
 import type { TransactionRequests } from "./transaction-requests.js"
 
 /** Far below `transactional.id.expiration.ms`, which a producer has no permission to read. */

@@ -1,6 +1,6 @@
 /** Defines the errors of the registry client, and those of records that do not fit their schema. */
-import { ownValue } from "../../core/base/own-value.js"
-import { ClientError, ConfigError } from "../errors.js"
+import { ownValue } from "../core/base/own-value.js"
+import { ClientError, ConfigError } from "./errors.js"
 
 /** By `error_code`, or else by the HTTP status. */
 const codes: Readonly<Record<string, string>> = {

@@ -24,7 +24,7 @@ import type { OffsetsOfGroup } from "../consumer/group/transactional-reading.js"
 import type { TopicPartition } from "../consumer/record-reader.js"
 import { Coordinator } from "../cluster/coordinator.js"
 import { ClientError, ClosedError, ConnectionError, type NextStep, TransactionError } from "../errors.js"
-import type { ProducerIdentity } from "./partition-queue.js"
+import type { ProducerIdentity } from "../producer/partition-queue.js"
 
 export interface TransactionRequestOptions {
   readonly transactionalId: string

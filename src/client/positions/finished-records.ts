@@ -5,10 +5,10 @@
  * and for each range the number of offsets before it and in it. Invariant: a text that is damaged or belongs to another
  * offset can only cause records to be processed again.
  */
-import { MalformedError, Reader } from "../../../core/base/reader.js"
-import { Writer } from "../../../core/base/writer.js"
-import { crc32c } from "../../../core/base/crc32c.js"
-import type { FinishedRecords, OffsetRange } from "../position.js"
+import { MalformedError, Reader } from "../../core/base/reader.js"
+import { Writer } from "../../core/base/writer.js"
+import { crc32c } from "../../core/base/crc32c.js"
+import type { FinishedRecords, OffsetRange } from "./position.js"
 
 const prefix = "ottla-finished:1:"
 /** The text stays below 4,096 characters, the default of `offset.metadata.max.bytes`. Later ranges are left out. */

@@ -13,7 +13,7 @@ import type { Api, RequestInputOf, ResponseOf } from "../../core/protocol/messag
 import { findCoordinator } from "../../core/protocol/messages/find-coordinator.js"
 import { metadata } from "../../core/protocol/messages/metadata.js"
 import { type Abortable, unlessAborted } from "../abort.js"
-import type { Cluster } from "../cluster/cluster.js"
+import type { Cluster } from "./cluster.js"
 import { AuthenticationError, BrokerError, ClientError, ClosedError, ConnectionError } from "../errors.js"
 import { type Duration, optionMs } from "../options/duration.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
