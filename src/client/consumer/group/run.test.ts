@@ -233,3 +233,23 @@ test("a handler that takes longer than maxPollInterval causes the consumer to le
     stop.abort()
     await run
   }))
+
+for (const order of orders)
+  test(`by ${order}: records count as unfinished from the moment in which the run takes them`, () =>
+    inGroupWorld({ partitions: 1 }, async (t) => {
+      await t.produce(20)
+      const { consumer } = t.idle("a")
+      const stop = new AbortController()
+      const untilStop = () => new Promise((resolve) => stop.signal.addEventListener("abort", resolve))
+      await t.until("it has its partition", () => consumer.assignment.length === 1)
+      await t.until("the records are fetched", () => consumer.lag("t", 0) === 20)
+      const run = consumer.run(untilStop, { order, signal: stop.signal })
+      // The commit comes in the first microtask after the position has moved.
+      for (let step = 0; step < 100 && consumer.position("t", 0) === 0n; step++) await undefined
+      assert.equal(consumer.position("t", 0), 20n)
+      await consumer.commit()
+      const [{ offset, metadata } = {}] = await consumer.committed()
+      assert.deepEqual([offset, metadata], [0n, ""])
+      stop.abort()
+      await run
+    }))
