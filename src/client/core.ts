@@ -13,7 +13,13 @@ import { Cluster, type ClusterOptions } from "./cluster/cluster.js"
 import { ClosedError, ConfigError } from "./errors.js"
 import { Follower } from "./follow/follower.js"
 import { Followers } from "./follow/followers.js"
-import { type FollowConfig, followedKey, type PositionConfig } from "./follow/options.js"
+import {
+  type FollowConfig,
+  followedKey,
+  followerOptionNames,
+  type PositionConfig,
+  positionOptionNames,
+} from "./follow/options.js"
 import { addedPartitionsMs, followingConfig } from "./follow/consumer-config.js"
 import type { ReaderRole } from "./follow/shared-reader.js"
 import { Closing } from "./handlers/closing.js"
@@ -21,7 +27,6 @@ import { Consumer, type ConsumerOptions } from "./consumer/consumer.js"
 import { groupConsumerOptions } from "./consumer/group/group-options.js"
 import { GroupConsumer } from "./consumer/group/group-consumer.js"
 import type { FetcherOptions } from "./consumer/fetcher.js"
-import type { Reset } from "./consumer/position.js"
 import {
   type AdminConfig,
   checkedTime,
@@ -39,6 +44,7 @@ import {
   parseBootstrap,
   type ProducerConfig,
   recreatesTopics,
+  type Reset,
   resetsAsKafka,
   spreadsEachBatch,
   type TransactionalProducerConfig,
@@ -47,7 +53,7 @@ import {
 import { type Observer, unobserved } from "./tracing/observer.js"
 import { keylessTurnBytes } from "./producer/keyless-turn.js"
 import { Producer, type ProducerOptions } from "./producer/producer.js"
-import { TransactionalProducer } from "./producer/transactional-producer.js"
+import { TransactionalProducer } from "./transactions/transactional-producer.js"
 import { DeadLetters, type DeadLetterOptions } from "./queue/dead-letters.js"
 import { linesTo } from "./logger.js"
 import { type FetchWaits, fetchWaits } from "./queue/fetch-plan.js"
@@ -55,7 +61,8 @@ import { type QueueConfig, queueOptions } from "./queue/options.js"
 import { Job, type JobConfig } from "./queue/job.js"
 import { JobFinder } from "./queue/job-finder.js"
 import { Queue } from "./queue/queue.js"
-import { type ReadTopic, type RecordOf, topicsOption } from "./options/read-topics.js"
+import { type ReadTopic, topicsOption } from "./options/read-topics.js"
+import type { RecordOf } from "./typed/topic.js"
 import { connectionSecurity } from "./options/security-options.js"
 import { RunningSchedule, type Schedule, type ScheduleConfig } from "./schedule/schedule.js"
 import { Scheduler } from "./schedule/scheduler.js"
@@ -289,7 +296,7 @@ export class ClientCore implements AsyncDisposable {
    * ConfigError.
    */
   follow<const T extends ReadTopic>(config: FollowConfig<T>): Follower<RecordOf<T>> {
-    refuseUnknownOptions("a follower", config, optionNames.follower)
+    refuseUnknownOptions("a follower", config, followerOptionNames)
     return new Follower(this.#following(), config as FollowConfig)
   }
 
@@ -298,7 +305,7 @@ export class ClientCore implements AsyncDisposable {
    * that these records change. Errors: ConfigError, CodecError, and those of a consumer.
    */
   async position<const T extends ReadTopic>(config: PositionConfig<T>): Promise<string> {
-    refuseUnknownOptions("position", config, optionNames.position)
+    refuseUnknownOptions("position", config, positionOptionNames)
     return this.#following().position(followedKey(config as PositionConfig), config)
   }
 

@@ -7,12 +7,11 @@
 import { Buffer } from "node:buffer"
 import { streamHeaders } from "../../core/http/streams.js"
 import { printJson } from "../../core/schema/typed/json.js"
-import { ClientError, ClosedError, ConfigError, optionError } from "../errors.js"
+import { ClientError, ClosedError, CodecError, ConfigError, optionError } from "../errors.js"
 import type { Duration } from "../options/duration.js"
 import { durationOption } from "../options/options.js"
 import { thrownText } from "../thrown-text.js"
 import { string } from "../typed/codecs.js"
-import { CodecError } from "../typed/topic.js"
 import {
   type EventForms,
   eventIdOf,
@@ -24,8 +23,7 @@ import {
 } from "./events.js"
 import { Follower } from "./follower.js"
 import { PositionError } from "./position-error.js"
-import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
+import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 
 export interface ServerSentEventsOptions<R> {
   /** Returns what the page gets of a record, which is sent as JSON. Default: its value, with bytes as UTF-8 text. */
@@ -33,6 +31,8 @@ export interface ServerSentEventsOptions<R> {
   /** The time after which a quiet stream gets its new position. Default: "15s". */
   readonly heartbeat?: Duration | undefined
 }
+
+const serverSentEventsOptionNames: OptionNames<ServerSentEventsOptions<unknown>> = { data: true, heartbeat: true }
 
 /** The part of a response of `node:http` or `node:http2` that is used. */
 export interface NodeResponse {
@@ -96,7 +96,7 @@ export async function serverSentEvents<R>(
 
 /** Errors: ConfigError. */
 function formsOf<R>(follower: Follower<R>, options: ServerSentEventsOptions<R>): EventForms {
-  refuseUnknownOptions("serverSentEvents", options, optionNames.serverSentEvents)
+  refuseUnknownOptions("serverSentEvents", options, serverSentEventsOptionNames)
   const { data = defaultData, heartbeat = heartbeatMsDefault } = options
   if (typeof data !== "function") throw optionError("data", "it must be a function of the record")
   return {

@@ -14,7 +14,7 @@ import type { Admin } from "../admin/admin.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
 import { FailedRecords, isTooLarge } from "../consumer/group/failed-records.js"
 import { causesOf, textOf } from "../consumer/group/failure-text.js"
-import { ClientError, ConfigError } from "../errors.js"
+import { ClientError, CodecError, ConfigError } from "../errors.js"
 import {
   beginsRun,
   type Excuse,
@@ -29,16 +29,15 @@ import { durationOption, limitOption, numberOption } from "../options/options.js
 import type { Producer } from "../producer/producer.js"
 import { LoopTurn } from "../progress/loop-turn.js"
 import { StuckRecords } from "../progress/stuck-records.js"
-import { CodecError } from "../typed/topic.js"
 import { deadLetterTopicOf } from "./dead-letters.js"
 import type { QueueDefiner } from "./define-queue.js"
 import type { LockedRecord } from "./delivery.js"
 import { FetchAhead } from "./fetch-ahead.js"
-import { ensureDeadLetterTopic } from "./letter-topic.js"
+import { ensureDeadLetterTopic } from "../admin/letter-topic.js"
 import { Ack, type Lock, type LockLostError } from "./lock.js"
-import type { CheckedQueueConfig, JobHandler, QueueRunOptions } from "./options.js"
+import { type CheckedQueueConfig, type JobHandler, queueRunOptionNames, type QueueRunOptions } from "./options.js"
 import { readsCommitted } from "./new-queue.js"
-import { patiently } from "./patiently.js"
+import { patiently } from "../admin/patiently.js"
 import { Attempts, attemptsDefault } from "./run-setup.js"
 import { Job, RunningJobs } from "./running-jobs.js"
 import type { ShareMember, Taker } from "./share-member.js"
@@ -46,7 +45,6 @@ import { StartGate } from "./start-gate.js"
 import { storeLetter } from "./store-letter.js"
 import type { Tracing } from "../tracing/tracing.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
-import { optionNames } from "../options/option-names.js"
 import { optionMs } from "../options/duration.js"
 
 export interface RunParts {
@@ -101,7 +99,7 @@ export class QueueRun implements Taker {
     private readonly options: QueueRunOptions,
   ) {
     if (typeof handler !== "function") throw new ConfigError("run: the handler is not a function")
-    refuseUnknownOptions("a run of a queue", options, optionNames.queueRun)
+    refuseUnknownOptions("a run of a queue", options, queueRunOptionNames)
     const timeoutMs = optionMs("timeout", options.timeout ?? Number.POSITIVE_INFINITY)
     const { env, admin, config, producer, retryTopicOf } = parts
     const { group: groupId, topics } = config

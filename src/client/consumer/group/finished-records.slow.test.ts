@@ -2,8 +2,8 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import * as fc from "fast-check"
 import { seededInt } from "../../../core/protocol/testdata/random.js"
-import type { ConsumerRecord } from "../record.js"
-import { finishedIn, finishedText } from "./finished-records.js"
+import type { ConsumerRecord } from "../../record.js"
+import { finishedIn, finishedText } from "../../positions/finished-records.js"
 import { type GroupConfig, type GroupWorld, inGroupWorld, type Member } from "./fixtures/group-world.js"
 
 const finishedOf = (offset: number, lengths: readonly (readonly [number, number])[]) => {

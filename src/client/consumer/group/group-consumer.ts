@@ -18,14 +18,14 @@ import { Closing } from "../../handlers/closing.js"
 import { type Handlers, stopMsDefault } from "../../handlers/handlers.js"
 import type { Producer } from "../../producer/producer.js"
 import { failed, type Status, stopped } from "../../status.js"
-import type { Position, Reset } from "../position.js"
-import type { ConsumerRecord } from "../record.js"
+import type { Position } from "../../positions/position.js"
+import type { ConsumerRecord } from "../../record.js"
 import { type Polling, type ReaderOptions, RecordReader, type TopicPartition } from "../record-reader.js"
-import type { TopicLife } from "../topic-lives.js"
+import type { TopicLife } from "../../positions/topic-life.js"
 import { Activity } from "./activity.js"
 import { Assignment } from "./assignment.js"
 import { ClassicMembership, type ClassicMembershipOptions } from "./classic-membership.js"
-import { withoutNote } from "./commit-notes.js"
+import { withoutNote } from "../../positions/commit-notes.js"
 import { Commits, type CommitsOptions, goodbyeMs, type OffsetAndMetadata } from "./commits.js"
 import { ConsumerMembership, type ConsumerMembershipOptions } from "./consumer-membership.js"
 import type { Joined, Membership, MembershipOptions, MembershipOwner } from "./membership.js"
@@ -40,7 +40,7 @@ import { TopicWatch } from "./topic-watch.js"
 import { TransactionalReading } from "./transactional-reading.js"
 import { WaitForPartitions } from "./wait-for-partitions.js"
 import { refuseUnknownOptions } from "../../options/unknown-options.js"
-import { checkedTime } from "../../options/options.js"
+import { checkedTime, type Reset } from "../../options/options.js"
 
 export interface GroupConsumerOptions extends ReaderOptions, MembershipOptions, CommitsOptions {
   readonly from: Reset
@@ -295,13 +295,14 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   }
 
   protected override handedOut(position: Position, fromOffset: number, records: readonly ConsumerRecord[]): void {
-    this.#processed.handedOut(position, fromOffset, records)
-    if (records.length > 0) this.#commits.busy()
-    else if (position.offset > fromOffset) this.onSkipped?.(position, BigInt(fromOffset))
+    if (records.length > 0) {
+      this.#processed.polled(position, fromOffset)
+      this.#commits.busy()
+    } else if (position.offset > fromOffset) this.onSkipped?.(position, BigInt(fromOffset))
   }
 
   protected override waitsForRecords(): void {
-    if (this.#processed.work?.hasRunning !== true) this.#commits.idle()
+    this.#commits.idle()
   }
 
   /** The membership gives the partitions up, so listeners, handlers and transactions see a usual rebalance. */
@@ -322,13 +323,17 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     return this.activity.recordsMax(position, nowMs)
   }
 
-  protected override async take(options: Polling): Promise<ConsumerRecord[]> {
-    if (this.#refusal !== undefined && !this.isClosed) throw this.#refusal
+  protected override async nextBatch(options: Polling): Promise<ConsumerRecord[]> {
+    this.#throwIfRefused()
     try {
-      return await super.take(options)
+      return await super.nextBatch(options)
     } finally {
       this.activity.restart()
     }
+  }
+
+  #throwIfRefused(): void {
+    if (this.#refusal !== undefined && !this.isClosed) throw this.#refusal
   }
 
   protected override pauseChanged(position: Position): void {
@@ -441,7 +446,10 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       admin: this.admin,
       memberId: () => this.memberId,
       seek: (topic, partition, to) => this.seek(topic, partition, to),
-      take: (signal) => this.take({ signal }),
+      throwIfRefused: () => this.#throwIfRefused(),
+      take: (maxOf, nowMs) => this.take(maxOf, nowMs),
+      publishBatch: (position, records) => this.publishBatch(position, records),
+      woken: () => this.woken(),
       isAtEnd: () => this.isAtEnd,
       wakeUp: () => this.wakeUp(),
     }

@@ -1,8 +1,8 @@
 /** Converts records between JSON and their schemas, for `ottla produce --schema` and `ottla consume --schema`. */
 import { defaultRegistry } from "../../command/default-addresses.js"
 import type { ConsumerRecord, ProducerRecord } from "../../../client/index.js"
-import type { Bytes } from "../../../client/producer/producer-batch.js"
-import { SchemaMismatchError } from "../../../client/schema/errors.js"
+import type { Bytes } from "../../../client/record.js"
+import { SchemaMismatchError } from "../../../client/schema-errors.js"
 import type { SchemaReader } from "../../../client/schema/reader.js"
 import { Serde } from "../../../client/schema/serde.js"
 import type { SchemaWriter } from "../../../client/schema/writer.js"

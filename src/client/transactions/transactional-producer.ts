@@ -13,12 +13,12 @@ import type { GroupConsumer } from "../consumer/group/group-consumer.js"
 import { ClosedError, TransactionError } from "../errors.js"
 import { type ProcessOptions, processInTransactions, type RecordsHandler } from "./exactly-once.js"
 import { IdRenewal } from "./id-renewal.js"
-import type { ProducerIdentity } from "./partition-queue.js"
-import { Producer, type ProducerOptions } from "./producer.js"
-import type { ProducerControl } from "./sender-transactions.js"
+import type { ProducerIdentity } from "../producer/partition-queue.js"
+import { Producer, type ProducerOptions } from "../producer/producer.js"
+import type { ProducerControl } from "../producer/sender-transactions.js"
 import { asTransactionError, OpenTransaction, type Transaction, withStored } from "./transaction.js"
 import { type TransactionRequestOptions, TransactionRequests } from "./transaction-requests.js"
-import type { ConsumerRecord } from "../consumer/record.js"
+import type { ConsumerRecord } from "../record.js"
 
 export interface TransactionalProducerOptions extends ProducerOptions, TransactionRequestOptions {
   readonly metadataMaxAgeMs: number
