@@ -37,7 +37,14 @@ function workloadOf(storyFor: (seed: string) => Story): Workload {
       const story = storyFor(seed)
       const reader = readers[story.reader]
       if (reader === undefined) throw new Error(`there is no reader "${story.reader}"; use ${names.join(", ")}`)
-      return { options: { story: textOf(story) }, world: {}, run: (world) => play(world, story, reader) }
+      // The broker of `createBroker` has no latency, so a reader can overtake the markers of a commit there.
+      const isInstant = new SeededRandom(seed).fork("world").chance(0.5)
+      const network = isInstant ? { latencyNs: { least: 0, spread: 0 } } : {}
+      return {
+        options: { story: textOf(story), isInstant },
+        world: { network },
+        run: (world) => play(world, story, reader),
+      }
     },
     async explain(seed) {
       const messageOf = async (story: Story): Promise<string | undefined> =>

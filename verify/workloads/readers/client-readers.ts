@@ -1,7 +1,7 @@
 /** Adapts the readers of `ottla/client`, of the API of kafkajs, and of the test broker. All have default options. */
 import type { Consumer } from "../../../src/client/consumer/consumer.js"
 import type { GroupConsumer } from "../../../src/client/consumer/group/group-consumer.js"
-import type { ConsumerRecord } from "../../../src/client/consumer/record.js"
+import type { ConsumerRecord } from "../../../src/client/record.js"
 import { ClientCore } from "../../../src/client/core.js"
 import { PositionError } from "../../../src/client/follow/position-error.js"
 import { logLevel } from "../../../src/client/kafkajs/constants.js"

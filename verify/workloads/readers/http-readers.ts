@@ -104,8 +104,7 @@ async function startEventStream(program: Program): Promise<Running> {
       const [, name, value] = /^(\w+): (.*)/.exec(line) ?? []
       if (name !== undefined) event[name] = value!
       if (line !== "") continue
-      if (event.data !== undefined && (event.event ?? "message") === "message")
-        program.take(idOf(JSON.parse(event.data).valueText))
+      if (event.event === "record") program.take(idOf(JSON.parse(event.data!).valueText))
       stored.position = event.id ?? stored.position
       if (stored.position !== undefined) started.resolve()
       event = {}

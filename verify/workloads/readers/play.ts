@@ -30,6 +30,8 @@ class Play {
   readonly #failure = Promise.withResolvers<never>()
   #read: Awaited<ReturnType<FiniteReader["open"]>> | undefined
   #machines = 0
+  /** Resolves when the program next begins to work on a record. */
+  #atWork = Promise.withResolvers<void>()
 
   constructor(
     private readonly world: World,
@@ -76,6 +78,12 @@ class Play {
     start: () => this.#startUpTo(1),
     join: () => this.#startUpTo(2),
     stop: () => this.#end("stop"),
+    interrupt: async (partition) => {
+      this.#atWork = Promise.withResolvers()
+      await this.#site.send(partition, false)
+      await Promise.race([this.#atWork.promise, this.world.sleep(quietMs)])
+      await this.#end("stop")
+    },
     kill: () => this.#end("kill"),
     seek: async (id) => {
       while (this.#processes.length > 0) await this.#end("stop")
@@ -123,7 +131,10 @@ class Play {
       from: this.story.from,
       stored: this.#stored,
       take,
-      handle: (id) => pause(env.timers, workMs).then(() => take(id)),
+      handle: (id) => {
+        this.#atWork.resolve()
+        return pause(env.timers, workMs).then(() => take(id))
+      },
       startsAgain: (reason) =>
         guarded(() => {
           this.#model.toldOfLoss(reason)

@@ -68,7 +68,7 @@ export const eventsOf = {
   /** It has no position that outlasts its process. */
   oneProcess: ofOneProcess,
   withPosition: [...ofOneProcess, "stop", "kill"],
-  group: [...ofOneProcess, "stop", "kill", "join", "seek"],
+  group: [...ofOneProcess, "stop", "interrupt", "kill", "join", "seek"],
   finite: [...ofTopic, "recreate", "wipe", "read"],
   table: [...ofWriters, "read"],
 } as const satisfies Record<string, readonly EventName[]>

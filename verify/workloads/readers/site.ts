@@ -82,10 +82,13 @@ export class Site {
 
   /** Ends as soon as the commit is acknowledged, which is before its marker is written. */
   async import(partition: number): Promise<void> {
-    const transaction = await this.#client.producer({ transactionalId: `import-${this.model.nextId}` }).begin()
-    const entry = await this.#write(transaction, partition, !this.isKeyed, "open")
-    entry.state = "committed"
-    await transaction.commit()
+    const producer = this.#client.producer({ transactionalId: `import-${this.model.nextId}` })
+    for (let count = 0; count < 2; count++) {
+      const transaction = await producer.begin()
+      const entry = await this.#write(transaction, partition, !this.isKeyed, "open")
+      entry.state = "committed"
+      await transaction.commit()
+    }
   }
 
   async open(partition: number): Promise<void> {

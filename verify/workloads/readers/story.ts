@@ -21,7 +21,7 @@ const events = {
   send: { weight: 10, below: 4 },
   /** The same with a time of yesterday. These times rise with the ids. */
   old: { weight: 5, below: 4 },
-  /** Commits a transaction with one old record, as an import does. */
+  /** Commits two transactions with one old record each, as an import does. */
   import: { weight: 5, below: 4 },
   /** Adds a record to the open transaction, or begins one with it. */
   open: { weight: 3, below: 4 },
@@ -42,6 +42,8 @@ const events = {
   /** Starts a second process. */
   join: { weight: 2 },
   stop: { weight: 4 },
+  /** Stores a record in this partition, and stops the newest process while it works on a record. */
+  interrupt: { weight: 2, below: 4 },
   kill: { weight: 3 },
   /** Stops the reader, and moves its group to this time, through the console. 0 is the earliest record. */
   seek: { weight: 3, below: 8 },
@@ -82,7 +84,7 @@ export interface Repertoire {
   readonly partitionsMax?: number
 }
 
-const stepsMax = 16
+const stepsMax = 24
 
 const limitOf = (event: EventName): number => (events[event] as Event).below ?? 0
 
