@@ -168,8 +168,8 @@ const exceptions: readonly { path: string; names: readonly string[]; reason: str
   { path: "../verify/simulate/jobs.ts", names: ["node: modules"], reason: "it starts the worker processes" },
   {
     path: "../verify/simulate/mutants.ts",
-    names: ["node: modules", "performance.now", "process"],
-    reason: "it builds and runs changed programs, and stores how long they took",
+    names: ["node: modules", "process"],
+    reason: "it builds and runs changed programs",
   },
   { path: "../verify/mutants/mutated-code.ts", names: ["node: modules"], reason: "it reads the built program" },
   { path: "../verify/mutants/replace-modules.ts", names: ["node: modules"], reason: "it loads the changed modules" },
@@ -178,16 +178,11 @@ const exceptions: readonly { path: string; names: readonly string[]; reason: str
     names: ["performance.now"],
     reason: "it measures the CPU time of the controller",
   },
-  {
-    path: "../verify/large-cluster/command.ts",
-    names: ["new Date()", "node: modules"],
-    reason: "it starts a thread for each size, and reports the date of the run",
-  },
   { path: "../verify/large-cluster/worker.ts", names: ["node: modules"], reason: "it posts its result to the command" },
   {
     path: "../verify/soak/main.ts",
-    names: ["node: modules", "new Date()", "performance.now", "process", "timers"],
-    reason: "the program runs other programs for a time, and stores their results",
+    names: ["node: modules", "performance.now", "process"],
+    reason: "the program runs other programs for a time",
   },
   { path: "../verify/sql-answers/main.ts", names: ["process"], reason: "the program takes its seeds as arguments" },
   {
