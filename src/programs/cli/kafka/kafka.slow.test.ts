@@ -326,6 +326,8 @@ test("initial controllers and arguments of server-start are parsed, and an error
   assert.deepEqual(initialControllers("1@h:9093:MkU3OEVBNTcwNTJENDM2Qk"), [
     { id: 1, directoryId: "MkU3OEVBNTcwNTJENDM2Qk", endpoints: [{ name: "CONTROLLER", host: "h", port: 9093 }] },
   ])
+  const twice = ["a", "b"].map((host) => `1@${host}:9093:MkU3OEVBNTcwNTJENDM2Qk`).join()
+  assert.throws(() => initialControllers(twice), /names node 1 twice/)
   assert.throws(() => initialControllers("1@h:9093"), /write it as id@host:port:directory-id/)
   assert.deepEqual(parseArguments(["s.properties", "--override", "a=b"]), {
     config: "s.properties",

@@ -201,7 +201,7 @@ type FirstVoter = Parameters<typeof writeFirstVoters>[2][number]
 /** Parses `1@host:9093:<directory id>`, several separated by commas. Errors: OptionError. */
 export function initialControllers(text: string | undefined, name = "CONTROLLER"): FirstVoter[] {
   if (text === undefined) return []
-  return text.split(",").map((part) => {
+  const voters = text.split(",").map((part) => {
     const match = /^(\d{1,9})@(?:\[([^\]]+)\]|([^:]+)):(\d{1,5}):([A-Za-z0-9_-]{22})$/.exec(part.trim())
     if (match === null)
       throw new OptionError(
@@ -214,6 +214,9 @@ export function initialControllers(text: string | undefined, name = "CONTROLLER"
       endpoints: [{ name, host: bracketed ?? host!, port: Number(port) }],
     }
   })
+  const repeated = voters.find(({ id }, index) => voters.findIndex((other) => other.id === id) < index)
+  if (repeated !== undefined) throw new OptionError(`--initial-controllers names node ${repeated.id} twice`)
+  return voters
 }
 
 /** Returns this node as the only voter. Other voters may join later. */
