@@ -24,8 +24,11 @@ import { firstData } from "./first-data.js"
 import { jobData, schedulesByTopic } from "./job-data.js"
 import { letterData } from "./letter-data.js"
 import { Load } from "./load.js"
+import { metadataData } from "./metadata-data.js"
+import { outcomeData } from "./outcome-data.js"
 import { positionData } from "./position-data.js"
 import { progressData } from "./progress-data.js"
+import { queryData } from "./query-data.js"
 import { serviceData } from "./service-data.js"
 import { type DataKind, rootLogin, Stage, waitFor } from "./stage.js"
 import { workerData } from "./worker-data.js"
@@ -39,6 +42,7 @@ const newKinds = [
   workerData,
   { ...jobData, ...progressData },
   { "schedules by topic": schedulesByTopic, ...letterData, ...positionData },
+  { ...outcomeData, ...queryData, ...metadataData },
 ]
 
 /** Runs the steps at the same time. The error names each step that has failed. */

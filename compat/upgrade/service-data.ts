@@ -5,6 +5,7 @@ import { run, runOk } from "../../verify/harness/processes.js"
 import { eventually } from "../../verify/harness/until.js"
 import { expectEqual } from "../work.js"
 import { receive } from "./broker-data.js"
+import { saveQuery } from "./query-data.js"
 import { type DataKind, numbered, type Stage, succeeded, waitFor, waitMsMax } from "./stage.js"
 
 const patiently = { everyMs: 1_000, withinMs: waitMsMax }
@@ -27,11 +28,8 @@ const idempotencyKeys: DataKind = async (old) => {
 const storedQueries: DataKind = async (old) => {
   const sql = `CREATE STREAM prices (net BIGINT) WITH (KAFKA_TOPIC = 'prices');
     CREATE STREAM doubled WITH (KAFKA_TOPIC = 'doubled') AS SELECT net * 2 AS gross FROM prices;`
-  await old.createTopic("prices")
-  await old.createTopic("doubled")
+  await saveQuery(old, ["prices", "doubled"], sql)
   await old.send("prices", ['{"net":1}'])
-  const events = await (await eventually("the query is created", () => old.post("/sql", { sql }), patiently)).text()
-  expectEqual(events.match(/.*"error".*/), null, "the error of the statements")
   await old.expectValues("doubled", ['{"GROSS":2}'])
   return async (now) => {
     await now.send("prices", ['{"net":2}'])

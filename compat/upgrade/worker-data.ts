@@ -69,7 +69,7 @@ const httpHolds: DataKind = async (old) => {
     )
   await old.createTopic("held")
   await old.send("held", numbered(10))
-  // In 0.6, the polls of a single worker hold nothing.
+  // Up to 0.6, the polls of a single worker hold nothing.
   await subscribe(old)
   await subscribe(old)
   expectEqual(await poll(old), [0, 1, 2, 3], "offsets of the first poll")
