@@ -36,7 +36,7 @@ const schemas: DataKind = async (old) => {
 }
 
 /** Repeats the command while its broker has lost the controller, which happens when all kinds of data begin at once. */
-const startMirror = (old: Stage, name: string, topic: string): Promise<unknown> =>
+export const startMirror = (old: Stage, name: string, topic: string): Promise<unknown> =>
   waitFor(`the mirror ${name} starts`, () =>
     old.command("mirror", "start", name, "--topic", topic).then(
       () => true,

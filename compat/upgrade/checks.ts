@@ -3,7 +3,7 @@
  *
  * Three nodes of the release get every kind of data, and are killed together, so each of them recovers a directory that
  * the release did not close. Only the last release runs beside the current version: its nodes are upgraded one by one
- * while its client produces and consumes, and at the end they go back.
+ * while its client, HTTP workers, a stream application and mirrors work, and at the end they go back.
  */
 import {
   buildRelease,
@@ -19,18 +19,22 @@ import { expect } from "../work.js"
 import { applicationData } from "./application-data.js"
 import { balancerData } from "./balancer-data.js"
 import { brokerData } from "./broker-data.js"
+import { clientLoad } from "./client-load.js"
 import { nodeIds, sourceId, UpgradedCluster } from "./cluster.js"
+import type { Load } from "./feed.js"
 import { firstData } from "./first-data.js"
+import { httpLoad } from "./http-load.js"
 import { jobData, schedulesByTopic } from "./job-data.js"
 import { letterData } from "./letter-data.js"
-import { Load } from "./load.js"
 import { metadataData } from "./metadata-data.js"
+import { mirrorLoad } from "./mirror-load.js"
 import { outcomeData } from "./outcome-data.js"
 import { positionData } from "./position-data.js"
 import { progressData } from "./progress-data.js"
 import { queryData } from "./query-data.js"
 import { serviceData } from "./service-data.js"
 import { type DataKind, rootLogin, Stage, waitFor } from "./stage.js"
+import { streamLoad } from "./stream-load.js"
 import { workerData } from "./worker-data.js"
 
 /** The kinds of data that each release has added, in the order of `releases`. */
@@ -44,6 +48,20 @@ const newKinds = [
   { "schedules by topic": schedulesByTopic, ...letterData, ...positionData },
   { ...outcomeData, ...queryData, ...metadataData },
 ]
+
+/** The loads of an upgrade node by node. Each gives `cleanup` what does not end with the client of the release. */
+const rollingLoads = [clientLoad, httpLoad, streamLoad, mirrorLoad("exact"), mirrorLoad("translated")]
+
+/** Starts the loads, which then count as one. */
+async function startLoads(old: Stage, starts: typeof rollingLoads, cleanup: AsyncDisposableStack): Promise<Load> {
+  const loads: Load[] = []
+  for (const start of starts) loads.push(await start(old, cleanup))
+  return {
+    advance: async () => void (await Promise.all(loads.map((load) => load.advance()))),
+    stop: async () => void (await Promise.all(loads.map((load) => load.stop()))),
+    expectKept: async (stage) => (await Promise.all(loads.map((load) => load.expectKept(stage)))).join(", "),
+  }
+}
 
 /** Runs the steps at the same time. The error names each step that has failed. */
 async function runAll<Result>(
@@ -117,15 +135,16 @@ async function upgradeFrom(release: string): Promise<string> {
   try {
     if (hasLaterFeatures) await old.admin.setUser({ name: rootLogin.username, password: rootLogin.password })
     const verifiers = await runAll(kinds, old, "before the upgrade")
-    const load = await Load.start(old)
+    await using cleanup = new AsyncDisposableStack()
+    const load = await startLoads(old, isLast ? rollingLoads : [clientLoad], cleanup)
     await load.advance()
     await (isLast ? upgradeOneByOne : upgradeTogether)(old, now, load)
-    const acknowledged = await load.expectStored(now)
+    const results = await load.expectKept(now)
     await runAll(verifiers, now, "after the upgrade")
-    const kept = `${Object.keys(kinds).length} kinds of data and ${acknowledged} acknowledged records are kept`
+    const kept = `${Object.keys(kinds).length} kinds of data and ${results} are kept`
     if (!isLast) return kept
     for (const id of nodeIds) await restart(old, [id], () => root)
-    await load.expectStored(old)
+    await load.expectKept(old)
     return `${kept}, and the nodes go back`
   } finally {
     await Promise.allSettled([old.client.close(), now.client.close()])

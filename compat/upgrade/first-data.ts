@@ -2,7 +2,7 @@
 import type { ConsumerRecord } from "ottla/client"
 import { expect, expectEqual } from "../work.js"
 import { nodeIds } from "./cluster.js"
-import { recordText } from "./load.js"
+import { recordText } from "./feed.js"
 import { optionsFor } from "./option-names.js"
 import { type DataKind, numbered, succeeded, valuesOf, waitMsMax } from "./stage.js"
 

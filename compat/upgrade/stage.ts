@@ -33,6 +33,13 @@ export function succeeded<Item extends { readonly error?: Error | undefined }>(
 export const waitFor = (what: string, isDone: () => boolean | Promise<boolean>): Promise<unknown> =>
   until(what, isDone, { withinMs: waitMsMax, everyMs: 250 })
 
+async function accepted(request: string, response: Response): Promise<Response> {
+  if (!response.ok) throw new Error(`${request}: ${await response.text()}`)
+  return response
+}
+
+export const quietLogger = { info(): void {}, warn(): void {}, error(): void {} }
+
 export class Stage {
   readonly client: ottla.Client
   readonly admin: ottla.Admin
@@ -50,8 +57,7 @@ export class Stage {
 
   connect(options: ottla.ClientOptions): ottla.Client {
     // The client of ebdbab7 has no logger.
-    const quiet =
-      this.cluster.hasLaterFeatures || this.root === checkout ? { logger: { info() {}, warn() {}, error() {} } } : {}
+    const quiet = this.cluster.hasLaterFeatures || this.root === checkout ? { logger: quietLogger } : {}
     return new this.library.Client({ ...quiet, ...options })
   }
 
@@ -82,25 +88,24 @@ export class Stage {
   }
 
   /** Sends JSON to the HTTP API of node 1. Rejects if the status is an error. */
-  post(path: string, body: object, headers: Record<string, string> = {}): Promise<Response> {
-    return this.#request("POST", path, { ...headers, "content-type": "application/json" }, JSON.stringify(body))
+  async post(path: string, body: object, headers: Record<string, string> = {}): Promise<Response> {
+    return accepted(`POST ${path}`, await this.request(1, path, body, headers))
   }
 
-  get(path: string): Promise<Response> {
-    return this.#request("GET", path, {}, null)
+  async get(path: string): Promise<Response> {
+    return accepted(`GET ${path}`, await this.request(1, path))
   }
 
-  async #request(method: string, path: string, headers: object, body: string | null): Promise<Response> {
+  /** A request with a body is a POST. Resolves with any status. */
+  request(nodeId: number, path: string, body?: object, headers: Record<string, string> = {}): Promise<Response> {
     const authorization = `Basic ${btoa(`${rootLogin.username}:${rootLogin.password}`)}`
-    const url = `http://${this.cluster.address(1, "http")}${path}`
-    const response = await fetch(url, {
-      method,
-      headers: { ...headers, authorization },
-      body,
+    const type = body === undefined ? {} : { "content-type": "application/json" }
+    return fetch(`http://${this.cluster.address(nodeId, "http")}${path}`, {
+      method: body === undefined ? "GET" : "POST",
+      headers: { ...headers, ...type, authorization },
+      body: body === undefined ? null : JSON.stringify(body),
       signal: AbortSignal.timeout(waitMsMax),
     })
-    if (!response.ok) throw new Error(`${method} ${path}: ${await response.text()}`)
-    return response
   }
 
   commandLine(...words: string[]): string[] {
