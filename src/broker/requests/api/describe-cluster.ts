@@ -34,9 +34,6 @@ export const describeBrokersHandler = handler(describeCluster, (services, reques
     forwardsHttp: request.asksForLoad && services.answerHttp !== undefined,
     isTemporary: request.asksForLoad && services.isTemporary === true,
     isOttla: request.asksForLoad,
-    hasQueues: request.asksForLoad,
-    describesLoad: request.asksForLoad,
-    describesConditions: request.asksForLoad,
     ...authorized(accessOf(services, context), request),
   }
 })

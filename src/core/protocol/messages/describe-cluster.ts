@@ -36,10 +36,7 @@ export const describeCluster = api({
       isFenced: bool({ versions: "2+" }),
     }),
     clusterAuthorizedOperations: int32({ default: -(2 ** 31) }),
-    // clients and nodes of 0.6 read these three fields to recognise Ottla
-    describesLoad: bool({ taggedVersions: "0+", tag: 10_000 }),
-    describesConditions: bool({ taggedVersions: "0+", tag: 10_001 }),
-    hasQueues: bool({ taggedVersions: "0+", tag: 10_005 }),
+    // tags up to 10005 are not free, because nodes of 0.7 send some of them
     // of the sender
     principal: string({ taggedVersions: "0+", tag: 10_006 }),
     forwardsHttp: bool({ taggedVersions: "0+", tag: 10_007 }),

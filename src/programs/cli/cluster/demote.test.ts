@@ -41,7 +41,7 @@ test("a node that clients cannot reach is demoted without moving data, and keeps
 test("a cluster that is not Ottla's is refused, because it would store the setting without an effect", async () => {
   const admin = { capabilities: async () => noCapabilities }
   const session = { admin } as Parameters<typeof demoteNode>[0]
-  await assert.rejects(demoteNode(session, { undo: false, dryRun: false }, 3), /only Ottla .* can demote/)
+  await assert.rejects(demoteNode(session, { undo: false, dryRun: false }, 3), /only Ottla can demote/)
 })
 
 test("a demotion outlasts elections of preferred leaders and restarts, is a warning, and ends when it is undone", () =>

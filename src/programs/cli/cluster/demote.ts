@@ -31,7 +31,7 @@ interface Placed extends TopicPartition {
 export async function demoteNode(session: Session, flags: DemoteFlags, id: BrokerId): Promise<CommandResult> {
   const { admin } = session
   // Apache Kafka would store the setting without an effect.
-  if (!(await admin.capabilities()).isOttla) throw new CommandError("only Ottla 0.6 or later can demote a node")
+  if (!(await admin.capabilities()).isOttla) throw new CommandError("only Ottla can demote a node")
   const brokers = await brokersOf(admin, id)
   const isOwn = (brokerId: BrokerId): boolean => brokers.includes(brokerId)
   const before = await partitionsOf(admin)

@@ -33,20 +33,14 @@ export class ConsumerIds {
     private readonly identity: string,
   ) {}
 
-  /**
-   * `isChosen`: the caller has named the isolation. A default one is in a last field, which a node of 0.6 does not
-   * read. That node so continues the member with its own default, and does not refuse the workers' next subscriptions.
-   */
-  create(group: string, name: string | undefined, options: ConsumerOptions, isChosen: boolean): string {
-    const { from, leaseMs, isolation, subscribedMs } = options
+  create(group: string, name: string | undefined, { from, leaseMs, isolation, subscribedMs }: ConsumerOptions): string {
     return writeToken(this.#scopeOf(group), (writer) => {
       writer.uuid(this.random.uuid())
       writer.int32(numberOf(name ?? ""))
       writer.bool(from === "latest")
-      writer.bool(isChosen && isolation === "read_committed")
+      writer.bool(isolation === "read_committed")
       writer.int32(leaseMs)
       writer.varlong(subscribedMs)
-      writer.bool(isolation === "read_committed")
     })
   }
 
@@ -56,10 +50,11 @@ export class ConsumerIds {
       reader.uuid()
       const nameNumber = reader.int32()
       const from = reader.bool() ? "latest" : "earliest"
-      const hasChosenCommitted = reader.bool()
+      const firstIsCommitted = reader.bool()
       const leaseMs = Math.min(leaseMsMax, reader.int32())
       const subscribedMs = reader.varlong()
-      const isCommitted = reader.remaining > 0 ? reader.bool() : hasChosenCommitted
+      // An id of 0.7 has the isolation again in a last field. Only that one tells a default isolation.
+      const isCommitted = reader.remaining > 0 ? reader.bool() : firstIsCommitted
       const options: ConsumerOptions = {
         from,
         leaseMs,

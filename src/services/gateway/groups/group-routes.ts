@@ -296,7 +296,7 @@ export function groupRoutes(services: Services): Route[] {
         const isolation = body.isolation ?? (await isolationOf(groups, call, name))
         const subscribedMs = Math.floor(env.clock.wallMs())
         const options = { from, leaseMs, isolation, subscribedMs, gathers: hold === false }
-        const consumerId = user.ids.create(group, name, options, body.isolation !== undefined)
+        const consumerId = user.ids.create(group, name, options)
         await subscribe(groups, call, { ...options, consumerId, group, name, topics, groupProtocol })
         const position = positionText(consumerId, new Map())
         return jsonAnswer({ consumer_id: consumerId, name, group, topics, lease_ms: leaseMs, position })

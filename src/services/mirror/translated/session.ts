@@ -134,7 +134,6 @@ export class Session {
       runner: lifetime.isOver ? null : this.runner,
       timeMs: Math.floor(env.clock.wallMs()),
       applied,
-      compares: true,
       discovered: this.#discovered,
       sourceProblem: this.#topics.sourceProblem,
       tasks: [...this.#tasks.values()],

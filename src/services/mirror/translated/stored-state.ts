@@ -76,8 +76,6 @@ export interface RunnerReport {
   readonly applied: number
   /** For orders with lower numbers, the topics have been looked for. */
   readonly discovered: number
-  /** Commands of 0.6 wait for the answer to a question only if this is true. */
-  readonly compares?: boolean
   /** Why the source does not respond. */
   readonly sourceProblem: string | null
   readonly tasks: readonly (Pick<MirrorTask, "task" | "problem"> & { readonly successMs: number | null })[]
