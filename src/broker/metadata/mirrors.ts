@@ -200,8 +200,8 @@ export const topicMirrorRecord = (topicId: Uuid, topic: TopicMirror): MetadataRe
   record(types.topic, topicId, "mirror", encode(topic, ordinaryTopic))
 
 /**
- * A controller of 0.6 keeps the fields that it does not know, so it never clears `firstCopyEpoch`. That field is stored
- * with the time that it belongs to, and counts only until `caughtUpAtMs` changes.
+ * `firstCopyEpoch` is stored with the time that it belongs to, and counts only until `caughtUpAtMs` changes. Nodes of
+ * 0.7 ignore it without that time, and the records that a controller of 0.6 has stored can have an outdated one.
  */
 export function partitionMirrorRecord(topicId: Uuid, index: number, partition: PartitionMirror): MetadataRecord {
   const stored = partition.firstCopyEpoch < 0 ? partition : { ...partition, firstCopyAtMs: partition.caughtUpAtMs }

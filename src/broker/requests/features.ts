@@ -5,8 +5,8 @@
  * data of Ottla. Some levels belong to features that Ottla does not have. Clients do not use them, because they also
  * check in ApiVersions which requests exist.
  *
- * Only `share.version` is supported up to the level of 4.4, which Apache Kafka needs to continue its dead letters. A
- * controller of 0.6 allows them only if all brokers support this level. Ottla writes them at level 1 too.
+ * Only `share.version` is supported up to the level of 4.4, which Apache Kafka needs to continue its dead letters.
+ * Ottla writes them at level 1 too.
  */
 import { kafkaLettersLevel } from "../../core/config/kafka-letters.js"
 import type { MetadataImage } from "../metadata/image.js"

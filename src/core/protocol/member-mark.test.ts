@@ -2,7 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { markText, parseMark } from "./member-mark.js"
 
-test("a member of 0.6 continues with holds, unless it has subscribed without them", () => {
+test("a member that 0.6 has stored continues with holds, unless it has subscribed without them", () => {
   for (const mode of ["undecided", "gathers", "named", "commitsEach", "several", "unknown", "holdOn", "holdOff"])
     for (const word of ["plain", "many"]) {
       const { use, gathers } = parseMark(`w--${mode}:1:node:${word}:60000:c`)!
@@ -10,7 +10,7 @@ test("a member of 0.6 continues with holds, unless it has subscribed without the
     }
 })
 
-test("a mark has the words that 0.6 reads", () => {
+test("a mark has the words that 0.7 reads", () => {
   for (const [use, gathers, text] of [
     ["new", false, "w--holdOn:1:node:new"],
     ["plain", false, "w--holdOn:1:node:many"],

@@ -10,7 +10,7 @@
 const uses = ["new", "plain", "id", "position"] as const
 export type Use = (typeof uses)[number]
 
-/** The stored word for `plain` if the polls hold. A node of 0.6 then expects further workers. */
+/** The stored word for `plain` if the polls hold. Nodes of 0.7 write it too. */
 const sharedWord = "many"
 
 export const httpClientId = "ottla-gateway"
@@ -38,7 +38,7 @@ export function markText({ writer, isOfNode, use, gathers, leaseMs, consumerId }
   return [writer + mode, 1, isOfNode ? "node" : "gateway", word, leaseMs, consumerId].join(":")
 }
 
-/** Undefined: the rack is no mark of this version. The further modes of 0.6 have no `"hold": false`, so they hold. */
+/** Undefined: the rack is no mark of this version. Further modes, which 0.6 has stored, hold. */
 export function parseMark(rack: string | null): MemberMark | undefined {
   const [, writer, place, word, lease, consumerId] =
     /^([\w-]+):1:(\w+):(\w+):(\d{4,7}):([\w-]+)$/.exec(rack ?? "") ?? []

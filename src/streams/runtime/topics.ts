@@ -178,7 +178,7 @@ export class Topics {
 
   /**
    * The topology of a streams group keeps the retention of Kafka Streams. With another one, the group would refuse this
-   * member while those of 0.6 run.
+   * member while those of 0.7 run.
    */
   #withRetention(topic: InternalTopic): InternalTopic {
     return this.#trimmed.has(topic.name) ? { ...topic, configs: { ...topic.configs, "retention.ms": "-1" } } : topic
