@@ -30,26 +30,27 @@ async function withNode(
   }
 }
 
+const [growing, chosen] = ["one-machine", "one-by-choice"]
+
 const replicaChoices: DataKind = async (old) => {
   const [port, controller] = [await freePort(), `127.0.0.1:${await freePort()}`]
   const common = { "controller.quorum.voters": `1@${controller}`, "ottla.balancer.delay.ms": "1000" }
   const first = { ...common, "node.id": "1", listeners: `PLAINTEXT://127.0.0.1:${port},CONTROLLER://${controller}` }
   const second = { ...common, "node.id": "2", "process.roles": "broker" }
-  const topics = [{ name: "growing" }, { name: "chosen", replicationFactor: 1 }]
+  const topics = [{ name: growing }, { name: chosen, replicationFactor: 1 }]
   await withNode(old, "first-machine", first, async (admin) => succeeded(await admin.createTopics(topics)), port)
 
   async function expectGrowth(admin: Admin): Promise<void> {
     const replicasOf = async (topic: string): Promise<number> =>
       succeeded(await admin.describeTopics([topic]))[0]!.partitions[0]!.replicas.length
-    await waitFor("the topic that lacked a machine grows", async () => (await replicasOf("growing")) === 2)
-    expectEqual(await replicasOf("chosen"), 1, "replicas of the topic with a chosen number")
+    await waitFor("the topic that lacked a machine grows", async () => (await replicasOf(growing)) === 2)
+    expectEqual(await replicasOf(chosen), 1, "replicas of the topic with a chosen number")
     // Without its choice, the topic would not grow either, but it would get a warning.
     const health = [ownProgram, "cluster", "health", "-b", `127.0.0.1:${port}`, "-o", "json"]
-    await waitFor("health names no topic with few replicas", async () => {
-      const { stdout } = await run(process.execPath, health, { env: { OTTLA_PROFILE: "" } })
-      const { warnings } = JSON.parse(stdout) as { warnings: readonly { kind: string }[] }
-      return warnings.every(({ kind }) => kind !== "few-replicas")
-    })
+    const { stdout } = await run(process.execPath, health, { env: { OTTLA_PROFILE: "" } })
+    const { warnings } = JSON.parse(stdout) as { warnings: readonly string[] }
+    const named = warnings.filter((warning) => warning.includes(chosen))
+    expectEqual(named, [], "warnings about the topic with a chosen number")
   }
   return (now) =>
     withNode(now, "first-machine", first, () => withNode(now, "second-machine", second, expectGrowth), port)
