@@ -77,16 +77,18 @@ export const coordinatorOf = (client: WireClient, key: string, keyType: 0 | 2 = 
 
 /** Resolves when the member has partitions, which happens after their state is initialized. */
 export async function joinGroup(client: WireClient, { name, partitions }: Queue, memberId: string, isFirst = true) {
-  await withClient(await coordinatorOf(client, name), (coordinator) => {
-    let memberEpoch = 0
-    return until(`a member of ${name} has its partitions`, async () => {
-      const request = { groupId: name, memberId, memberEpoch, subscribedTopicNames: [name] }
-      const answer = await coordinator.request(shareGroupHeartbeat, 1, request)
-      memberEpoch = answer.errorCode === 0 ? answer.memberEpoch : 0
-      const assigned = answer.assignment?.topicPartitions[0]?.partitions.length ?? 0
-      return assigned >= (isFirst ? partitions : 1) || undefined
-    })
-  })
+  let [memberEpoch, errorCode] = [0, 0]
+  async function hasPartitions(): Promise<boolean> {
+    const request = { groupId: name, memberId, memberEpoch, subscribedTopicNames: [name] }
+    // The coordinator can move during the wait.
+    const answer = await withClient(await coordinatorOf(client, name), (coordinator) =>
+      coordinator.request(shareGroupHeartbeat, 1, request),
+    )
+    errorCode = answer.errorCode
+    memberEpoch = errorCode === 0 ? answer.memberEpoch : 0
+    return (answer.assignment?.topicPartitions[0]?.partitions.length ?? 0) >= (isFirst ? partitions : 1)
+  }
+  await until(`a member of ${name} has its partitions`, hasPartitions, { state: () => `error ${errorCode}` })
 }
 
 export const leaveGroup = async (client: WireClient, { name }: Queue, memberId: string) =>
