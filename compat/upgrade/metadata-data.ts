@@ -65,9 +65,9 @@ const rememberedSettings: DataKind = async (old) => {
   return (now) =>
     withNode(now, name, { "min.insync.replicas": "2" }, async (admin) => {
       const { configs } = succeeded(await admin.describeConfigs([{ type: "topic", name }]))[0]!
-      const valueOf = (setting: string): unknown => configs.find((each) => each.name === setting)?.value
-      expectEqual(valueOf("retention.ms"), String(8760 * 3_600_000), "the remembered retention")
-      expectEqual(valueOf("min.insync.replicas"), "2", "the first minimum that a file has")
+      const textOf = (setting: string): unknown => configs.find((each) => each.name === setting)?.value
+      expectEqual(textOf("retention.ms"), String(8760 * 3_600_000), "the remembered retention")
+      expectEqual(textOf("min.insync.replicas"), "2", "the first minimum that a file has")
     })
 }
 
