@@ -246,7 +246,7 @@ export class ClientCore implements AsyncDisposable {
       if (cluster !== this.#cluster) cluster.close()
     }
     const consumer: Consumer<unknown> | GroupConsumer<unknown> =
-      "groupId" in options
+      "protocol" in options
         ? new GroupConsumer(
             this.env,
             cluster,

@@ -12,7 +12,7 @@ import { retryTopicOf } from "../../core/config/letter-topics.js"
 import { backoffMs, pause } from "../../core/env/waiting.js"
 import type { Condition } from "../../core/observe/conditions.js"
 import { errorByCode, Errors } from "../../core/protocol/errors.js"
-import { headerOf, redrivenOf } from "../../core/protocol/job-headers.js"
+import { headerOf, isForOtherGroup, redrivenOf } from "../../core/protocol/job-headers.js"
 import type { RecordView } from "../../core/protocol/record-batch.js"
 import { Chunk } from "./chunk.js"
 import { reasonOf } from "./dead-jobs.js"
@@ -139,7 +139,7 @@ export class JobEndings {
 
   /** Reads the jobs whose keys are not in memory, such as those of a redrive. */
   async #outcomesOf(ended: readonly Ended[]): Promise<Outcome[] | Error> {
-    const { partition } = this.loaded
+    const { groupId, partition } = this.loaded
     const [source, epoch] = [sourceOf(partition), partition.leaderEpoch]
     const outcomeOf = ({ ending, offset, value }: Ended, key: string): Outcome => {
       return { ending, value, key, source, offset, jobEpoch: partition.log.epochs.epochAt(offset), redriven: -1, epoch }
@@ -160,6 +160,7 @@ export class JobEndings {
       for (const { offset, record } of chunk.recordsFrom(first)) {
         const each = unnamed.get(offset)
         if (each === undefined || !record?.key || (record.value === null && !record.isOutline)) continue
+        if (isForOtherGroup({ topic: partition.topic, headers: record.headers }, groupId)) continue
         const place = this.#firstPlaceOf(record)
         const outcome = outcomeOf(each, outcomeKey(place?.topic ?? partition.topic, nameOf(record.key)))
         outcomes.push(place === undefined ? outcome : { ...outcome, ...place, jobEpoch: -1 })

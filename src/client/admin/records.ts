@@ -3,6 +3,7 @@ import { byTopic } from "../../core/base/group-by.js"
 import { deleteRecords as deleteRecordsApi } from "../../core/protocol/messages/delete-records.js"
 import { describeProducers as describeProducersApi } from "../../core/protocol/messages/describe-producers.js"
 import { listOffsets as listOffsetsApi } from "../../core/protocol/messages/list-offsets.js"
+import { firstRecordsSince } from "../cluster/record-times.js"
 import {
   type AskNode,
   type CallOptions,
@@ -54,6 +55,25 @@ const specials = { latest: -1, earliest: -2, maxTimestamp: -3, earliestLocal: -4
 const highWatermark = -1n
 
 export async function listOffsets(
+  routing: Routing,
+  queries: readonly OffsetQuery[],
+  options: CallOptions & { readonly readCommitted?: boolean } = {},
+): Promise<Result<TopicPartition, FoundOffset>[]> {
+  const all = await listOffsetsWithMarkers(routing, queries, options)
+  const searches = all.flatMap((each, index) => {
+    const { topic, partition, at } = queries[index]!
+    if (each.error !== undefined || typeof at !== "object") return []
+    return { index, topic, partition, sinceMs: at.timestamp, listed: { ...each, offset: Number(each.offset) } }
+  })
+  for (const [at, { value, error }] of (await firstRecordsSince(routing, searches, options)).entries()) {
+    const { index, topic, partition } = searches[at]!
+    all[index] = error ? { topic, partition, error } : { topic, partition, ...value, offset: BigInt(value.offset) }
+  }
+  return all
+}
+
+/** The broker's own answers, in which a time also finds the markers of transactions. */
+export async function listOffsetsWithMarkers(
   routing: Routing,
   queries: readonly OffsetQuery[],
   { readCommitted = false, ...options }: CallOptions & { readonly readCommitted?: boolean } = {},

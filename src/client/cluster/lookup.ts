@@ -4,6 +4,7 @@
  * Requests to a leader that has moved are repeated a limited number of times.
  */
 import { backoffMs, pause } from "../../core/env/waiting.js"
+import { withheldMsMax, withheldPauseMs } from "./batch-reads.js"
 import { Cluster, type ClusterOptions, type TopicView } from "./cluster.js"
 import { AuthenticationError, BrokerError, ClosedError, ConnectionError, TimeoutError } from "../errors.js"
 import { denialOf } from "../connections/denial.js"
@@ -18,6 +19,8 @@ import { fetch } from "../../core/protocol/messages/fetch.js"
 import { metadata } from "../../core/protocol/messages/metadata.js"
 import { listOffsets } from "../../core/protocol/messages/list-offsets.js"
 import type { ConnectionSecurity } from "../../core/security/connection-security.js"
+import { firstRecordsSince } from "./record-times.js"
+import { Routing } from "./routing.js"
 
 /** Attempts to reach a leader that has moved or failed. */
 const attemptsMax = 5
@@ -32,13 +35,6 @@ const securedViewMsMax = 1000
 const refreshesWithoutPartition = 2
 /** Responses without a record for one page. */
 const emptyReadsMax = 100
-/**
- * For records that a broker has but does not return. Ottla and Apache Kafka respond without batches while they download
- * a segment from the object store. A gap of compaction looks different: the response has the next batch, and the last
- * batch of a log stays, if necessary without records.
- */
-export const withheldMsMax = 30_000
-export const withheldPauseMs = { first: 10, max: 250 }
 const noTopicId = "AAAAAAAAAAAAAAAAAAAAAA"
 
 export const earliestTimestamp = -2
@@ -166,7 +162,7 @@ export class Lookup {
   }
 
   /**
-   * The first offset that is not older than `timestamp`, or the end. Also takes Kafka's special timestamps. Errors: as
+   * The first record that is not older than `timestamp`, or the end. Also takes Kafka's special timestamps. Errors: as
    * `findPartition`, BrokerError.
    */
   async offsetAt(
@@ -197,7 +193,13 @@ export class Lookup {
       },
       ({ topics }) => topics[0]!.partitions[0]!.errorCode,
     )
-    return Number(answer.topics[0]!.partitions[0]!.offset)
+    const listed = answer.topics[0]!.partitions[0]!
+    if (timestamp < 0) return listed.offset
+    const routing = new Routing(this.env, this.cluster, this.requestTimeoutMs)
+    const [search, readCommitted] = [{ topic, partition, sinceMs: timestamp, listed }, isolation === "read_committed"]
+    const [found] = await firstRecordsSince(routing, [search], { readCommitted })
+    if (found!.error !== undefined) throw found!.error
+    return found!.value.offset
   }
 
   /**

@@ -16,10 +16,13 @@ import { fetch } from "../../core/protocol/messages/fetch.js"
 import { listOffsets } from "../../core/protocol/messages/list-offsets.js"
 import type { Cluster } from "../cluster/cluster.js"
 import { inBackground } from "../background.js"
+import { firstRecordsSince } from "../cluster/record-times.js"
+import { Routing } from "../cluster/routing.js"
 import type { BrokerConnection } from "../connections/broker-connection.js"
 import { brokerTimeoutMs } from "../connections/broker-timeout.js"
 import { denialOf, denialPauseMs } from "../connections/denial.js"
 import { BrokerError, type ClientError } from "../errors.js"
+import { isCopy } from "./copied-topics.js"
 import { FetchSession, type Terms } from "./fetch-session.js"
 import { OpenBatches } from "../positions/open-batches.js"
 import { type Jump, Position, type ReadingRules } from "../positions/position.js"
@@ -51,6 +54,8 @@ export interface FetcherOptions {
   readonly until?: Until | undefined
   /** With committed records, reading ends before the first open transaction. Otherwise it waits for that. */
   readonly endsAtOpenTransaction?: boolean
+  /** A reader with a group leaves out what a redrive has appended for another one. */
+  readonly groupId?: string | undefined
   readonly tracing?: Tracing | undefined
 }
 
@@ -71,6 +76,7 @@ export interface FetcherEvents {
   failed(error: ClientError): void
 }
 
+type ListedOffset = ResponseOf<typeof listOffsets>["topics"][number]["partitions"][number]
 type FetchAnswer = ResponseOf<typeof fetch>
 type PartitionAnswer = FetchAnswer["responses"][number]["partitions"][number]
 
@@ -125,6 +131,8 @@ export class Fetcher {
   #timer: Timer | undefined
   #timerDueMs = Number.POSITIVE_INFINITY
   #isClosed = false
+  /** Ends the searches for times. */
+  readonly #closed = new AbortController()
   readonly #neededTopics = (): string[] => Array.from(this.positions, ({ topic }) => topic)
 
   constructor(
@@ -133,13 +141,17 @@ export class Fetcher {
     private readonly options: FetcherOptions,
     private readonly events: FetcherEvents,
   ) {
-    const { isReadCommitted, checkCrcs } = options
+    const { isReadCommitted, checkCrcs, groupId, until } = options
     this.readAhead = new ReadAhead(options)
-    this.lives = new TopicLives(
-      cluster,
-      (topic) => this.#recreated(topic),
-      (topic) => this.#moved(topic),
-    )
+    this.lives = new TopicLives(cluster, {
+      replaced: (topic) => this.#recreated(topic),
+      isCopy: (life) =>
+        isCopy(
+          cluster,
+          [...this.positions].filter((position) => position.life === life),
+        ),
+      moved: (topic) => this.#moved(topic),
+    })
     this.#openBatches = new OpenBatches(this.readAhead, {
       closed: (position) => events.closedBatch?.(position),
       waitsUntil: (dueMs) => {
@@ -153,7 +165,11 @@ export class Fetcher {
     const opened = this.#openBatches.changed
     const changed = (position: Position): void => this.#resting.wake(position)
     const jumped: ReadingRules["jumped"] = (jump) => events.jumped?.(jump)
-    this.#rules = { isReadCommitted, checkCrcs, recordBytesMax: env.recordBytesMax, opened, changed, jumped }
+    // A group's commit would pass the later records for good, so a group ends at the first of them.
+    const beforeMs =
+      groupId === undefined && typeof until === "object" && "timestamp" in until ? until.timestamp : undefined
+    const { recordBytesMax } = env
+    this.#rules = { isReadCommitted, checkCrcs, groupId, beforeMs, recordBytesMax, opened, changed, jumped }
     cluster.interest.add(this.#neededTopics)
   }
 
@@ -194,7 +210,7 @@ export class Fetcher {
     position.unknownEnds.push("latest")
     if (until === "latest") return position
     if ("offset" in until) position.endOffset = Number(until.offset)
-    else position.unknownEnds.push(until)
+    else if (this.#rules.beforeMs === undefined) position.unknownEnds.push(until)
     return position
   }
 
@@ -249,6 +265,7 @@ export class Fetcher {
 
   close(): void {
     this.#isClosed = true
+    this.#closed.abort()
     this.#timer?.cancel()
     this.cluster.interest.remove(this.#neededTopics)
     this.#turnTimer?.cancel()
@@ -288,7 +305,7 @@ export class Fetcher {
     const resets = new Map<number, Position[]>()
     for (const [nodeId, broker] of this.#brokers) if (broker.resting.size > 0) wanted.set(nodeId, [])
     for (const position of resting.awake) {
-      if (position.isAsked || position.isStuck || position.life.isOver) continue
+      if (position.isAsked || position.isStuck || position.life.isOver || position.life.isInDoubt) continue
       const isKnown = position.unknown === undefined
       // The start of a paused partition is looked up at once. A later end would skip the records of the pause.
       if (isKnown && isParked(position)) {
@@ -384,6 +401,8 @@ export class Fetcher {
           partitions.map((answer) => [keyOf(name, answer.partitionIndex), answer] as const),
         ),
       )
+      release()
+      if (asked.some(({ reset }) => typeof reset === "object")) await this.#passMarkers(asked, answers, isStable)
       for (const { position, generation, reset } of asked) {
         const answer = answers.get(keyOf(position.topic, position.partition))
         if (position.generation !== generation) continue
@@ -394,7 +413,6 @@ export class Fetcher {
           if (answer.offset >= 0) position.endOffset = Math.min(position.endOffset, answer.offset)
         } else if (this.#lookedUp(position, reset, answer.offset)) starts.push(position)
       }
-      release()
       if (starts.length > 0 && !this.#isClosed) this.events.foundStarts?.(starts)
       this.events.arrived()
     } catch (error) {
@@ -404,6 +422,26 @@ export class Fetcher {
     } finally {
       for (const position of positions) position.isAsked = false
       this.stir()
+    }
+  }
+
+  /** Replaces the answers for times by those of records. An answer is missing afterwards if its search has failed. */
+  async #passMarkers(
+    asked: readonly { readonly position: Position; readonly reset: Reset }[],
+    answers: Map<string, ListedOffset>,
+    readCommitted: boolean,
+  ): Promise<void> {
+    const searches = asked.flatMap(({ position: { topic, partition }, reset }) => {
+      const listed = answers.get(keyOf(topic, partition))
+      const isFound = typeof reset === "object" && listed?.errorCode === Errors.NONE
+      return isFound ? { topic, partition, sinceMs: reset.timestamp, listed } : []
+    })
+    const routing = new Routing(this.env, this.cluster, this.options.requestTimeoutMs, true)
+    const outcomes = await firstRecordsSince(routing, searches, { readCommitted, signal: this.#closed.signal })
+    for (const [index, { topic, partition, listed }] of searches.entries()) {
+      const { value } = outcomes[index]!
+      if (value === undefined) answers.delete(keyOf(topic, partition))
+      else answers.set(keyOf(topic, partition), { ...listed, ...value })
     }
   }
 
@@ -573,12 +611,12 @@ export class Fetcher {
     inBackground(this.env, "handling the response to a fetch request", over, lost)
   }
 
-  /** The offsets stay, because the topic can be the copy of a mirror. But the cluster can also have lost its data. */
   #moved(topic: string): void {
+    if (this.#isClosed) return
     this.events.moved?.()
-    if (![...this.positions].some((each) => each.topic === topic && each.offset > 0)) return
-    const line = `the topic ${topic} is now in another cluster. This reader keeps its offsets, as for a mirror's copy`
-    this.env.log.log("warn", `${line}. If the topic is new, seek to "earliest" to read its first records`, { topic })
+    const line = `the topic ${topic} is now in another cluster, with the same records. This reader keeps its offsets`
+    this.env.log.log("warn", line, { topic })
+    this.stir()
   }
 
   #recreated(topic: string): void {

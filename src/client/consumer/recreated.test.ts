@@ -103,13 +103,15 @@ test("a reader with `until` ends at the end of the new topic", () =>
 const moveTo = (t: BrokerWorld, folder: string, clusterId: string): Promise<void> =>
   t.restart({ "log.dirs": folder, "ottla.cluster.id": clusterId })
 
-test("in another cluster, a topic with another id is a copy, and the reader keeps its offset and says so", () =>
+test("in another cluster, a topic with the same records is a copy, and the reader keeps its offset and says so", () =>
   inWorld(async (t, client, warnings) => {
+    const timestamp = Math.floor(t.clients.env.clock.wallMs())
+    await recreate(t, { ...old, timestamp })
     const consumer = client.consumer({ topics: ["t"], from: "earliest" })
     assert.deepEqual(await rest(consumer), valuesOf(old))
     consumer.pause("t")
     await moveTo(t, "/copy", t.clients.env.random.uuid())
-    await recreate(t, { name: "old", counts: [6, 5] })
+    await recreate(t, { name: "old", counts: [6, 5], timestamp })
     consumer.resume("t")
     assert.deepEqual(await rest(consumer), ["old 0 5"])
     assert.equal(warnings.filter((line) => /another cluster.*keeps its offsets/.test(line)).length, 1)

@@ -6,6 +6,7 @@
  */
 import { type AbortedTransaction, AbortedTransactions } from "../../core/protocol/aborted-transactions.js"
 import { DecompressError } from "../../core/protocol/compression/compression.js"
+import { isForOtherGroup } from "../../core/protocol/job-headers.js"
 import { batchEnd, hasValidChecksum, recordsOf } from "../../core/protocol/record-batch.js"
 import { beyondBudgetText } from "../../core/protocol/record-outline.js"
 import {
@@ -20,6 +21,7 @@ import {
 } from "../../core/protocol/batch-header.js"
 import { UnreadableError } from "../errors.js"
 import type { ConsumerRecord } from "../record.js"
+import { type RecordSample, sampleOf } from "./record-samples.js"
 import { type TopicLife, unknownLife } from "./topic-life.js"
 import type { Reset } from "../options/options.js"
 
@@ -40,6 +42,10 @@ export interface ReadingRules {
   /** Returns only records of committed transactions. The broker returns no records of open transactions then. */
   readonly isReadCommitted: boolean
   readonly checkCrcs: boolean
+  /** Leaves out what a redrive has appended for another group than this one. */
+  readonly groupId?: string | undefined
+  /** Leaves out the records with this or a later timestamp. */
+  readonly beforeMs?: number | undefined
   /** `Env.recordBytesMax`. A record beyond it is unreadable. */
   readonly recordBytesMax?: number | undefined
   /** Called when the program seeks in a partition, or stops or continues to read it. */
@@ -135,6 +141,8 @@ export class Position {
   lastEpoch = -1
   /** Increased by every seek. */
   generation = 0
+  /** The first record that was read, and the first one of the last response. */
+  readonly samples: RecordSample[] = []
   #finished: FinishedRecords | undefined
   /** Index of the first range of `#finished` that may contain the next record. */
   #rangeIndex = 0
@@ -439,7 +447,8 @@ export class Position {
 
   *#records(buffered: Buffered): Generator<ConsumerRecord> {
     const { topic, partition } = this
-    const { isReadCommitted, checkCrcs, recordBytesMax } = this.rules
+    const { isReadCommitted, checkCrcs, recordBytesMax, groupId, beforeMs } = this.rules
+    let isSampled = false
     const { records: bytes, aborted } = buffered
     const transactions = isReadCommitted ? new AbortedTransactions(aborted) : undefined
     const decompressed = (size: number): void => this.#setOpen(size)
@@ -474,7 +483,11 @@ export class Position {
           if (offset > this.offset) this.#compactedUpTo(offset)
           this.offsetEpoch = leaderEpoch
           const record = { topic, partition, offset: BigInt(offset), timestamp, key, value, headers }
-          yield hasAppendTime ? { ...record, timestampType: "LogAppendTime" } : record
+          if (!isSampled) this.samples[Math.min(1, this.samples.length)] = sampleOf(record)
+          isSampled = true
+          const isLate = beforeMs !== undefined && timestamp >= beforeMs
+          if (isLate || (groupId !== undefined && isForOtherGroup(record, groupId))) this.offset = offset + 1
+          else yield hasAppendTime ? { ...record, timestampType: "LogAppendTime" } : record
         }
       // Also skips offsets that compaction has removed or that belong to a transaction.
       if (nextOffset < this.offset) continue

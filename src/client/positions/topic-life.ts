@@ -10,6 +10,8 @@ export interface TopicLife {
   readonly isSuccessor: boolean
   /** It was replaced. Its offsets must be neither fetched nor committed. */
   isOver: boolean
+  /** Another cluster has a topic with its name, which may be a copy. Nothing is fetched until that is known. */
+  isInDoubt?: boolean
 }
 
 export type TopicIds = Pick<TopicLife, "topicId" | "clusterId">

@@ -7,7 +7,7 @@
  */
 import type { Env, Timer } from "../../core/env/env.js"
 import { type Deferred, deferred, within } from "../../core/env/waiting.js"
-import { priorityHeader, tenantHeader } from "../../core/protocol/job-headers.js"
+import { isForOtherGroup, priorityHeader, tenantHeader } from "../../core/protocol/job-headers.js"
 import { notBeforeHeader, parseNotBefore } from "../../core/protocol/not-before.js"
 import { contentBytesOf } from "../../core/protocol/record-outline.js"
 import type { Cluster } from "../cluster/cluster.js"
@@ -263,7 +263,7 @@ export class ShareMember implements SessionHost, KeeperHost {
         lock.wasInterrupted = range.wasInterrupted === true
         const deliveryCount = range.deliveryCount - (range.uncounted ?? 0)
         const record = isRetryTopic && error === undefined ? jobOf(groupId, stored) : stored
-        if (record === undefined) return lock.acknowledge(Ack.accept)
+        if (record === undefined || isForOtherGroup(stored, groupId)) return lock.acknowledge(Ack.accept)
         records++
         if (this.onPriority !== undefined && record.headers.some(isRank)) {
           this.onPriority()

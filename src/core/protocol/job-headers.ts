@@ -1,10 +1,12 @@
-/** Names and reads the headers with the priority, the tenant and the first place of a job. */
+/** Names and reads the headers with the priority, the tenant, the first place and the only group of a job. */
 import type { RecordHeader } from "./record-batch.js"
 
 export const priorityHeader = "ottla-priority"
 export const tenantHeader = "ottla-tenant"
 /** `1 TOPIC PARTITION OFFSET LETTER`: a version, the first place of the job, and the letter that was sent back. */
 export const redrivenHeader = "ottla-redriven"
+/** `1 TOPIC GROUP`: a version, the topic to which a redrive has appended this copy, and the group that it is for. */
+export const onlyForHeader = "ottla-only-for"
 
 /** Brokers compare only so many bytes. */
 export const tenantBytesMax = 255
@@ -37,4 +39,13 @@ export function redrivenOf(job: Job): { origin: Place; letter: string } | undefi
   const [, topic, partition, offset, letter] = /^1 (\S+) (\d{1,9}) (\d{1,19}) (\S+)$/.exec(text) ?? []
   if (topic === undefined) return undefined
   return { origin: { topic, partition: Number(partition), offset: BigInt(offset!) }, letter: letter! }
+}
+
+export const onlyForText = (topic: string, group: string): string => `1 ${topic} ${group}`
+
+/** The header counts only in its topic, because programs pass headers on to their results and dead letters. */
+export function isForOtherGroup(record: Job & { readonly topic: string }, group: string): boolean {
+  if (record.headers.length === 0) return false
+  const text = headerOf(record, onlyForHeader)?.toString()
+  return text?.startsWith(onlyForText(record.topic, "")) === true && text !== onlyForText(record.topic, group)
 }

@@ -5,11 +5,12 @@
  * its only change. `group-state.ts` does the same for groups.
  */
 import type { ConsumerRecord } from "../../client/record.js"
-import { BrokerError, ClientError } from "../../client/errors.js"
+import { BrokerError, ClientError, TimeoutError } from "../../client/errors.js"
 import { type Network, NetworkError } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"
 import { ConnectionClosed, WireClient } from "../../core/net/wire-client.js"
 import { AbortedTransactions } from "../../core/protocol/aborted-transactions.js"
+import { listTransactions } from "../../core/protocol/messages/list-transactions.js"
 import { batchesIn, recordsOf } from "../../core/protocol/record-batch.js"
 import { batchLastOffset, isControlBatch } from "../../core/protocol/batch-header.js"
 import { Errors } from "../../core/protocol/errors.js"
@@ -60,6 +61,7 @@ const latest = -1
 /** Maximum wait for a leader while a replica runs. Brokers that have just started or lost a leader elect one soon. */
 const leaderMsMax = 5_000
 const leaderIntervalMs = 20
+const [markerLooksMax, markerIntervalMs] = [1_000, 5]
 /** An older idle connection is replaced. After `advance("10m")`, the broker could close it under a request. */
 const idleMsMax = 300_000
 
@@ -211,11 +213,33 @@ export class Observer {
     }
   }
 
+  /** The transactions that are committed or aborted, and whose markers are not yet in all their partitions. */
+  async #decidedTransactions(): Promise<string[]> {
+    const request = { stateFilters: ["PrepareCommit", "PrepareAbort"], producerIdFilters: [] }
+    const running = this.cluster.members.filter(({ node }) => node !== undefined)
+    const answers = await Promise.all(running.map(({ id }) => this.ask(id, listTransactions, request)))
+    return answers.flatMap(({ transactionStates }) => transactionStates.map(({ transactionalId }) => transactionalId))
+  }
+
+  /** A commit is acknowledged before its markers are written. Returns a transaction whose markers do not come. */
+  async #untilMarked(): Promise<string | undefined> {
+    // With a manual clock, only the short pauses of these timers end by themselves.
+    const { timers } = this.cluster.envOf("observer")
+    let waiting = await this.#decidedTransactions()
+    for (let looks = 0; waiting.length > 0 && looks < markerLooksMax; looks++) {
+      await pause(timers, markerIntervalMs)
+      const decided = await this.#decidedTransactions()
+      waiting = waiting.filter((id) => decided.includes(id))
+    }
+    return waiting[0]
+  }
+
   /**
    * Returns the records up to the high watermark by partition and offset. Errors: BrokerError; ClientError if a
-   * partition has no leader.
+   * partition has no leader; TimeoutError if it lacks the marker of a transaction that has ended.
    */
   async records(topic: string, { isolationLevel = "read_committed" }: RecordsOptions = {}): Promise<ConsumerRecord[]> {
+    const unmarked = isolationLevel === "read_committed" ? await this.#untilMarked() : undefined
     const { partitions } = await this.#ledTopic(topic)
     const all: ConsumerRecord[] = []
     for (const { partition, leader, startOffset, endOffset } of partitions) {
@@ -228,6 +252,8 @@ export class Observer {
               if (offset >= next) all.push({ topic, partition, offset: BigInt(offset), timestamp, key, value, headers })
           next = Math.max(next, batchLastOffset(bytes, start) + 1)
         }
+        if (next === from && unmarked !== undefined)
+          throw new TimeoutError(`${topic}-${partition}: the transaction ${unmarked} has ended, but lacks its markers`)
         if (next === from) break
       }
     }

@@ -250,7 +250,7 @@ export class StreamThread {
     const inputsMax = Math.max(...plan.subtopologies.map((each) => inputTopicsOf(each).length))
     const fetching = {
       ...{ ...cluster.options, maxWaitMs: fetchWaitMs, minBytes: 1, maxBytes: 50 << 20, rackId: "" },
-      ...{ isReadCommitted, checkCrcs: true, resetTo: "earliest" as const },
+      ...{ isReadCommitted, checkCrcs: true, resetTo: "earliest" as const, groupId: settings.applicationId },
       // With a common limit, other partitions could use the memory of one that a task waits for.
       bufferBytes: Number.POSITIVE_INFINITY,
       get partitionMaxBytes() {

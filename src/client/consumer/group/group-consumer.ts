@@ -43,6 +43,7 @@ import { refuseUnknownOptions } from "../../options/unknown-options.js"
 import { checkedTime, type Reset } from "../../options/options.js"
 
 export interface GroupConsumerOptions extends ReaderOptions, MembershipOptions, CommitsOptions {
+  readonly groupId: string
   readonly from: Reset
   readonly protocol:
     | { readonly name: "classic"; readonly assignors: ClassicMembershipOptions["assignors"] }

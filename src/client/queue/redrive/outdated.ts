@@ -4,11 +4,11 @@
  * Invariant: a letter is left out only for a tombstone of its key, or for another job or value that takes its place.
  */
 import { queueRulesOf } from "../../../core/config/queue-rules.js"
-import { isNotFound } from "../../cluster/routing.js"
 import { redrivenOf } from "../../../core/protocol/job-headers.js"
 import { KeyHistories, type KeyHistory } from "./key-history.js"
 import type { LeftOutReason } from "./left-out.js"
-import { type DeadLetter, isForbidden, type LetterTopic, lettersAfter, resultOf } from "./letters.js"
+import { type DeadLetter, isForbidden, type LetterTopic, lettersAfter } from "./letters.js"
+import { isCompacted } from "./reach.js"
 import { readQueue } from "./retry-route.js"
 import { digestOf } from "./sent-jobs.js"
 import { waitingJobs } from "./waiting-jobs.js"
@@ -116,9 +116,7 @@ export class OutdatedLetters {
   }
 
   async #inCompacted(keyed: readonly DeadLetter[]): Promise<DeadLetter[]> {
-    const resource = { type: "topic", name: keyed[0]!.origin.topic, keys: ["cleanup.policy"] } as const
-    const [described] = await this.letters.admin.describeConfigs([resource])
-    if (isNotFound(described!.error) || !resultOf(described).configs[0]?.value?.includes("compact")) return []
+    if (!(await isCompacted(this.letters, keyed[0]!.origin.topic))) return []
     const histories = await this.#compactedHistories.of(keyed)
     const isOutdated = (letter: DeadLetter): boolean => histories.get(letter)!.newest !== undefined
     const unproven = keyed.filter((letter) => !isOutdated(letter) && !histories.get(letter)!.isComplete)

@@ -10,7 +10,7 @@ import { headerPrefix, isTooLarge } from "../../consumer/group/failed-records.js
 import { ClientError, TimeoutError, TransactionError } from "../../errors.js"
 import type { Producer } from "../../producer/producer.js"
 import type { ProducerRecord } from "../../producer-record.js"
-import { redrivenHeader } from "../../../core/protocol/job-headers.js"
+import { onlyForHeader, onlyForText, redrivenHeader } from "../../../core/protocol/job-headers.js"
 import { redrivenText } from "../retry-topics.js"
 import { appendedHeader, appendedHeaderOf, appendedLetters, appendsOf, beginMsMax, isTrimmed } from "./appends.js"
 import { isLeftOutReason, LeftOut, type LeftOutReason } from "./left-out.js"
@@ -28,6 +28,7 @@ import { withContents } from "./omitted-content.js"
 import { OutdatedLetters } from "./outdated.js"
 import { Progress, progressTopicOf, redriveGroupOf } from "./progress.js"
 import { ProgressWriter } from "./progress-writer.js"
+import { type Reach, reachOf, reachText } from "./reach.js"
 import { hasKafkaLetter, openRetryTopic } from "./retry-route.js"
 import { EarlierJobs, jobHeaderOf, jobIdOf, SentJobs } from "./sent-jobs.js"
 
@@ -53,6 +54,7 @@ const interrupted = "an earlier call was interrupted, so records can be appended
 /** A job does not need these headers of its letter, and could be too large with them. */
 const omittedHeaders: ReadonlySet<string> = new Set([
   redrivenHeader,
+  onlyForHeader,
   appendedHeader,
   ...["stack", "cause", "retry.topic"].map((name) => headerPrefix + name),
 ])
@@ -64,6 +66,8 @@ export class Redrive {
   readonly #outdated: OutdatedLetters | undefined
   readonly #warned = new Set<string>()
   readonly #sent = new SentJobs()
+  /** By the topics to which records are appended. */
+  readonly #reaches = new Map<string, Reach>()
   #closedCount = 0
   /** The last `Appends` of a progress, as JSON, and when it was first read. */
   #seen: { readonly text: string; readonly ms: number } | undefined
@@ -222,8 +226,11 @@ export class Redrive {
     retryTopics.set(kind, retryTopic === undefined ? undefined : new EarlierJobs(this.letters, retryTopic))
     const why = refusal?.message ?? "the group does not read a retry topic, or has a limit"
     const how = writer.refusal === undefined ? "" : ", at least once"
-    if (retryTopic === undefined)
-      this.#warn(`letters are appended to ${topic}, where all groups get them again${how}: ${why}`)
+    if (retryTopic === undefined) {
+      const reach = this.#reaches.get(topic) ?? (await reachOf(this.letters, topic))
+      this.#reaches.set(topic, reach)
+      this.#warn(`letters are appended to ${topic}, ${reachText(reach)}${how}: ${why}`)
+    }
     return retryTopics.get(kind)
   }
 
@@ -276,7 +283,10 @@ export class Redrive {
       letters.map((letter) => {
         const { key, value, headers } = contentOf(letter)
         const { topic, partition } = letter.origin
-        return { topic, partition, key, value, headers: [...headers, appendedHeaderOf(letter, this.letters)] }
+        const own = [appendedHeaderOf(letter, this.letters)]
+        if (this.#reaches.get(topic)!.isMarked)
+          own.push({ key: onlyForHeader, value: onlyForText(topic, this.letters.group) })
+        return { topic, partition, key, value, headers: [...headers, ...own] }
       }),
     )
     for (const [index, letter] of letters.entries()) if (!failed.has(index)) endings.set(letter, "sent")

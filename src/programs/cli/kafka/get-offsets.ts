@@ -27,7 +27,7 @@ export async function getOffsets(args: readonly string[], io: Io): Promise<numbe
       io.stderr.write("Error occurred: Could not match any topic-partitions with the specified filters\n")
       return exitCodes.failed
     }
-    for (const each of await admin.listOffsets(queries)) {
+    for (const each of await admin.listOffsetsWithMarkers(queries)) {
       if (each.error !== undefined)
         io.stderr.write(
           `Skip getting offsets for topic-partition ${each.topic}:${each.partition} due to: ${each.error.message}\n`,

@@ -9,9 +9,10 @@
  *
  * Invariant: an offset is passed only with a batch that reaches it, or with a sentence in `Problems`.
  */
+import { withheldMsMax, withheldPauseMs } from "../../../client/cluster/batch-reads.js"
 import type { ConsumerRecord } from "../../../client/record.js"
 import { BrokerError } from "../../../client/errors.js"
-import { type FetchedPartition, type Lookup, withheldMsMax, withheldPauseMs } from "../../../client/cluster/lookup.js"
+import type { FetchedPartition, Lookup } from "../../../client/cluster/lookup.js"
 import { backoffMs, pause } from "../../../core/env/waiting.js"
 import { Errors, errorByCode } from "../../../core/protocol/errors.js"
 import type { RecordQuery, Remaining } from "../shared/records.js"

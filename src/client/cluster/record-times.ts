@@ -1,0 +1,117 @@
+/**
+ * Turns a broker's answer for a time into the first record that is not older.
+ *
+ * ListOffsets also finds the markers of transactions, which have the time of their commit. Behind such a marker, the
+ * records of an import or a backlog can be much older. So the log is read from there, up to the first record that is
+ * new enough. That is at most what was stored since the time.
+ */
+import { MalformedError } from "../../core/base/reader.js"
+import { backoffMs } from "../../core/env/waiting.js"
+import {
+  batchBaseOffset,
+  batchLastOffset,
+  batchLeaderEpoch,
+  batchMaxTimestamp,
+  isControlBatch,
+} from "../../core/protocol/batch-header.js"
+import { Errors } from "../../core/protocol/errors.js"
+import { batchesIn, hasValidChecksum, recordsOf } from "../../core/protocol/record-batch.js"
+import { BrokerError, type ClientError, TimeoutError } from "../errors.js"
+import { batchesAt, type ReadBatches, withheldMsMax, withheldPauseMs } from "./batch-reads.js"
+import { type CallOptions, type ItemOutcome, nameOf, type Routing, type TopicPartition } from "./routing.js"
+
+export interface TimedOffset {
+  /** -1: no record is that new. */
+  readonly offset: number
+  readonly timestamp: number
+  readonly leaderEpoch: number
+}
+
+export interface TimeSearch extends TopicPartition {
+  readonly sinceMs: number
+  /** The answer of ListOffsets. */
+  readonly listed: TimedOffset
+}
+
+interface Scan extends TimeSearch {
+  /** No record before it is new enough. */
+  offset: number
+  /** That of the first response, so that a busy partition does not extend the search. */
+  endOffset: number
+  result?: ItemOutcome<TimedOffset>
+}
+
+/** Most searches end at their first batch. */
+const readBytes = { first: 16 << 10, max: 4 << 20 }
+const noRecord: TimedOffset = { offset: -1, timestamp: -1, leaderEpoch: -1 }
+
+/** The search ends where it is: without the permission to read, behind a deletion, and at a damaged batch. */
+const endingCodes: ReadonlySet<number> = new Set([
+  Errors.TOPIC_AUTHORIZATION_FAILED,
+  Errors.OFFSET_OUT_OF_RANGE,
+  Errors.CORRUPT_MESSAGE,
+])
+
+const placeOf = ({ listed, offset }: Scan): TimedOffset => (offset === listed.offset ? listed : { ...noRecord, offset })
+
+const resultOfError = (scan: Scan, error: ClientError): ItemOutcome<TimedOffset> =>
+  error instanceof BrokerError && endingCodes.has(error.errorCode) ? { value: placeOf(scan) } : { error }
+
+/** Passes the batches without such a record. Undefined: the search goes on. */
+function search(scan: Scan, { bytes, endOffset }: ReadBatches, recordBytesMax?: number): TimedOffset | undefined {
+  scan.endOffset = Math.min(scan.endOffset, endOffset)
+  try {
+    for (const { start, end } of batchesIn(bytes)) {
+      if (!hasValidChecksum(bytes, start, end)) return placeOf(scan)
+      if (!isControlBatch(bytes, start) && batchMaxTimestamp(bytes, start) >= scan.sinceMs) {
+        if (batchBaseOffset(bytes, start) <= scan.listed.offset) return scan.listed
+        for (const { offset, timestamp } of recordsOf(bytes, start, undefined, undefined, recordBytesMax))
+          if (timestamp >= scan.sinceMs) return { offset, timestamp, leaderEpoch: batchLeaderEpoch(bytes, start) }
+      }
+      scan.offset = Math.max(scan.offset, batchLastOffset(bytes, start) + 1)
+    }
+  } catch (error) {
+    if (error instanceof MalformedError) return placeOf(scan)
+    throw error
+  }
+  return scan.offset >= scan.endOffset ? noRecord : undefined
+}
+
+/** The `timeout` is for each request, because the length of a search is not known. Errors: as `Routing.each`. */
+export async function firstRecordsSince(
+  routing: Routing,
+  searches: readonly TimeSearch[],
+  { readCommitted = false, ...options }: CallOptions & { readonly readCommitted?: boolean } = {},
+): Promise<ItemOutcome<TimedOffset>[]> {
+  const { clock, recordBytesMax } = routing.cluster.env
+  const scans = searches.map(
+    (each): Scan => ({
+      ...each,
+      offset: each.listed.offset,
+      endOffset: Number.POSITIVE_INFINITY,
+      ...(each.listed.offset < 0 && { result: { value: each.listed } }),
+    }),
+  )
+  let [partitionMaxBytes, idleRounds, advancedMs] = [readBytes.first, 0, clock.monotonicMs()]
+  for (let open; (open = scans.filter(({ result }) => result === undefined)).length > 0;) {
+    // A request may name a partition only once.
+    const asked = [...new Map(open.map((scan) => [nameOf(scan), scan])).values()]
+    const call = routing.begin(options)
+    const outcomes = await batchesAt(routing, asked, { readCommitted, partitionMaxBytes }, call)
+    idleRounds++
+    for (const [index, scan] of asked.entries()) {
+      const [{ value, error }, before] = [outcomes[index]!, scan.offset]
+      const found = value && search(scan, value, recordBytesMax)
+      if (error !== undefined) scan.result = resultOfError(scan, error)
+      else if (found !== undefined) scan.result = { value: found }
+      if (scan.result !== undefined || scan.offset > before) [idleRounds, advancedMs] = [0, clock.monotonicMs()]
+    }
+    partitionMaxBytes = Math.min(readBytes.max, 4 * partitionMaxBytes)
+    if (clock.monotonicMs() - advancedMs > withheldMsMax)
+      for (const scan of open)
+        scan.result = { error: new TimeoutError(`${nameOf(scan)}: the broker does not return offset ${scan.offset}`) }
+    else if (idleRounds > 0)
+      await routing.pause(backoffMs(idleRounds, withheldPauseMs.first, withheldPauseMs.max), call)
+  }
+  return scans.map(({ result }) => result!)
+}
