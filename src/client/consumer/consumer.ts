@@ -37,6 +37,8 @@ export class Consumer<R = ConsumerRecord> extends RecordReader<R> {
   readonly #replaced = new Map<string, readonly Position[]>()
   #timer: Timer | undefined
   #hasMissingTopics = false
+  /** The status has said so. A later seek does not take that back. */
+  #hasStarted = false
   readonly #neededTopics = (): readonly string[] => this.options.topics
 
   constructor(
@@ -121,7 +123,9 @@ export class Consumer<R = ConsumerRecord> extends RecordReader<R> {
   protected override get readingStatus(): Status {
     const problem = this.cluster.problemOf(this.options.topics)
     if (problem !== undefined) return waiting(problem)
-    return this.#hasMissingTopics || this.cluster.views === 0 ? starting("the consumer looks for its topics") : working
+    if (this.#hasMissingTopics || this.cluster.views === 0) return starting("the consumer looks for its topics")
+    this.#hasStarted ||= !Iterator.from(this.fetcher.positions).some(({ reset }) => reset === "latest")
+    return this.#hasStarted ? working : starting("the consumer looks for the end of its topics")
   }
 
   protected override asked(): void {}

@@ -7,6 +7,7 @@ import type { GroupConsumer } from "../consumer/group/group-consumer.js"
 import { type InternalGroupConfig, ownAssignors } from "../consumer/group/group-options.js"
 import type { Joined } from "../consumer/group/membership.js"
 import type { RebalanceEvent } from "../consumer/group/rebalance-listeners.js"
+import { TimeoutError } from "../errors.js"
 import { Handlers } from "../handlers/handlers.js"
 import { byTopic } from "../../core/base/group-by.js"
 import type { Env } from "../../core/env/env.js"
@@ -38,7 +39,6 @@ import { OffsetCommits } from "./offset-commits.js"
 import { pauseAfterMs, retriesOf } from "./retry.js"
 import { partitionsByTopic } from "./topic-partitions.js"
 import type { TransactionCommits } from "./transaction-commits.js"
-import { resetsAsKafka } from "../options/options.js"
 
 /**
  * How long a program may run without a processed message or a call of `heartbeat()`. The default of Kafka's
@@ -178,8 +178,9 @@ export class Consumer {
   }
 
   /**
-   * Resolves when the consumer has joined its group or has crashed. It runs until `stop` or `disconnect`. If the
-   * program's function fails, the batch is retried. If it still fails, `consumer.crash` is emitted and it restarts.
+   * Resolves when the consumer has joined its group and skips no later message, or has crashed. It runs until `stop` or
+   * `disconnect`. If the program's function fails, the batch is retried. If it still fails, `consumer.crash` is emitted
+   * and it restarts.
    * `seek`, `pause` and `commitOffsets` can be called immediately, without waiting for this promise.
    */
   async run(config: ConsumerRunConfig = {}): Promise<void> {
@@ -198,6 +199,11 @@ export class Consumer {
     this.#offsets.begin(config)
     this.#loop = this.#runWithRetries(config, this.#stop.signal)
     await Promise.race([joining.promise, this.#loop.finally(joining.resolve)])
+    if (this.#joined === undefined) return
+    // Other errors end the member, and the loop reports them.
+    await this.#core?.started().catch((error: unknown) => {
+      if (error instanceof TimeoutError) this.parts.logger.warn(error.message, { groupId: this.config.groupId })
+    })
   }
 
   /** Starts a new member of the group. */
@@ -230,7 +236,6 @@ export class Consumer {
       autoCommit: false,
       from: [...beginnings.values()].some(Boolean) ? "earliest" : "latest",
       [ownAssignors]: this.#assignors,
-      [resetsAsKafka]: true,
       ...this.#times,
       maxPollInterval: silenceMsMax,
       ...(config.maxWaitTimeInMs !== undefined && { maxWait: config.maxWaitTimeInMs }),

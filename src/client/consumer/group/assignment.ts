@@ -72,6 +72,10 @@ export class Assignment {
     return !this.#isChanging && this.parts.processed.all.length > 0 && this.#handedOver.isFinished
   }
 
+  get isChanging(): boolean {
+    return this.#isChanging
+  }
+
   /** As `GroupConsumer.awaitedForMs`. */
   awaitedForMs(topic: string, partition: number): number {
     const assigned = this.parts.processed.of(topic, partition)
@@ -125,8 +129,9 @@ export class Assignment {
           stored,
         })
       }
-      const unnoted = processed.withoutNotes(partitions)
-      if (unnoted.length > 0) this.parts.commitStarts(unnoted)
+      const lost = found.filter(({ hasLostCommit }) => hasLostCommit)
+      const toStore = [...processed.withoutNotes(partitions), ...processed.atBeginning(lost)]
+      if (toStore.length > 0) this.parts.commitStarts(toStore)
       await this.listeners.notify("assigned", partitions)
     } catch (error) {
       // If the error concerns the membership, the membership has received it too and joins again.

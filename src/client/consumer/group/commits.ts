@@ -110,7 +110,7 @@ export class Commits {
    * Errors are logged. Without automatic commits of its own, the consumer only marks a first start, so that a later
    * start at the beginning still gets all records.
    */
-  commitStarts(starts: readonly Start[]): void {
+  commitStarts(starts: readonly Start[], level: "debug" | "warn" = "warn"): void {
     const collect = (): OffsetToCommit[] =>
       starts
         .filter((start) => start.isUncommitted())
@@ -125,7 +125,7 @@ export class Commits {
     const { autoCommitIntervalMs, requestTimeoutMs } = this.options
     const isMark = ({ topic, partition }: TopicPartition): boolean =>
       autoCommitIntervalMs === undefined && this.processed.of(topic, partition)!.committed < 0
-    this.starting = this.#orLog(this.#commit(collect, Math.min(requestTimeoutMs, goodbyeMs), isMark), "warn")
+    this.starting = this.#orLog(this.#commit(collect, Math.min(requestTimeoutMs, goodbyeMs), isMark), level)
   }
 
   #commitLater(): void {

@@ -17,7 +17,7 @@ import type { RecordHandler } from "../../handlers/call.js"
 import { Closing } from "../../handlers/closing.js"
 import { type Handlers, stopMsDefault } from "../../handlers/handlers.js"
 import type { Producer } from "../../producer/producer.js"
-import { failed, type Status, stopped } from "../../status.js"
+import { failed, starting, type Status, stopped } from "../../status.js"
 import type { Position } from "../../positions/position.js"
 import type { ConsumerRecord } from "../../record.js"
 import { type Polling, type ReaderOptions, RecordReader, type TopicPartition } from "../record-reader.js"
@@ -35,6 +35,7 @@ import { Processed, type Start } from "./processed.js"
 import type { RebalanceListener } from "./rebalance-listeners.js"
 import { ConsumerRun, type RunParts } from "./run.js"
 import { checkedRunOptions, type RunOptions } from "./run-options.js"
+import { type StartingMember, StartWatch } from "./start-watch.js"
 import { Starts } from "./starts.js"
 import { TopicWatch } from "./topic-watch.js"
 import { TransactionalReading } from "./transactional-reading.js"
@@ -86,6 +87,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   readonly #assignment: Assignment
   readonly #topics: TopicWatch
   readonly #wait: WaitForPartitions
+  readonly #startWatch: StartWatch
   #run: ConsumerRun | undefined
   /** A run has ended, and the program has not read since. */
   #hasStopped = false
@@ -107,7 +109,10 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     super(env, cluster, options, options.topics)
     const { groupId, topics } = options
     const { fetcher, pauses } = this
-    const processed = (this.#processed = new Processed(env))
+    const processed = (this.#processed = new Processed(env, (assigned) => {
+      this.starts.committed(assigned)
+      this.#startWatch.look()
+    }))
     this.commitsStarts = options.autoCommitIntervalMs !== undefined
     this.closing = new Closing(
       env.timers,
@@ -160,12 +165,14 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       joiningMs: () => this.#loop.joiningMs,
       problem: () => cluster.problemOf(topics),
     })
+    this.#startWatch = new StartWatch(env, processed, starts, this.#startingMember(), options)
     this.#assignment = new Assignment(
       {
         ...{ env, fetcher, pauses, membership, offsets, starts, processed, commits },
         isClosing: () => this.closing.hasBegun,
         changed: (hadPartitions) => {
           this.#wait.changed(hadPartitions)
+          if (starts.isAtEnd) this.#startWatch.look()
           this.wakeUp()
         },
         commitStarts: (each) => this.#commitStarts(each),
@@ -180,6 +187,18 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     })
     this.#topics.look()
     this.#loop.stir()
+  }
+
+  #startingMember(): StartingMember {
+    return {
+      storesStarts: () => this.commitsStarts || this.transactional.process !== undefined,
+      isInside: () => this.#membership.identity.epoch >= 0 && !this.#assignment.isChanging,
+      isKeptOut: () => this.#wait.isKeptOut,
+      commit: (starts) => {
+        if (this.commitsStarts && starts.length > 0) this.#commits.commitStarts(starts, "debug")
+        return this.#commits.starting
+      },
+    }
   }
 
   #membershipHost(): MembershipHost {
@@ -213,6 +232,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     if (this.#refusal !== undefined) return
     this.#refusal = error
     this.#wait.end()
+    this.#startWatch.end(error)
     this.#membership.ended?.(error)
     const revoked = this.#assignment.loseAll().finally(() => this.fail(error))
     inBackground(this.env, "giving up partitions", revoked)
@@ -275,7 +295,10 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     const failure = this.#refusal === undefined ? this.#run?.failure : { error: this.#refusal }
     if (failure !== undefined) return failed(failure.error)
     if (this.#hasStopped || this.#run?.isStopping) return stopped("the run has ended")
-    return this.activity.stuck.addTo(this.#wait.status)
+    const { status } = this.#wait
+    if (status.ready && this.starts.isAtEnd && !this.#startWatch.hasStarted)
+      return starting(`the group ${this.groupId} fixes its start at the end of its topics`)
+    return this.activity.stuck.addTo(status)
   }
 
   protected override asked(): void {
@@ -317,6 +340,28 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   #commitStarts(starts: readonly Start[]): void {
     if (this.commitsStarts) this.#commits.commitStarts(starts)
     else this.transactional.startsAtEnd(starts)
+    this.#startWatch.found(starts)
+  }
+
+  /**
+   * Resolves when the group skips no later record: each partition that it reads from "latest" has a commit. From now
+   * on the member commits its starts, also with `autoCommit: false`; those are start marks. It waits only for a limited
+   * time for the starts of other members. Errors: TimeoutError after `maxBlock`; GroupError; ClosedError.
+   * @internal
+   */
+  storeStarts(): Promise<void> {
+    const uncommitted = this.commitsStarts ? [] : this.#startWatch.uncommitted
+    this.commitsStarts = true
+    if (uncommitted.length > 0) this.#commits.commitStarts(uncommitted)
+    return this.started()
+  }
+
+  /**
+   * Like `storeStarts`, but a member that commits no starts only looks them up.
+   * @internal
+   */
+  async started(): Promise<void> {
+    if (this.starts.isAtEnd) await this.#startWatch.started()
   }
 
   protected override recordsMax(position: Position | undefined, nowMs: number): number {
@@ -497,6 +542,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
 
   async #close(): Promise<void> {
     for (const part of [this.#commits, this.#assignment, this.#topics, this.#wait, this.activity]) part.end()
+    this.#startWatch.end()
     this.endReading()
     const { process } = this.transactional
     if (process !== undefined) await process.handlers.stop(process.ended.promise, stopMsDefault)

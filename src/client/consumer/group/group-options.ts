@@ -5,13 +5,7 @@
  */
 import { classicAssignorNamed, classicAssignorNames } from "../../../core/assignment/classic-assignors.js"
 import { ConfigError } from "../../errors.js"
-import {
-  type ConsumerGroupConfig,
-  durationOption,
-  numberOption,
-  type Reset,
-  type resetsAsKafka,
-} from "../../options/options.js"
+import { type ConsumerGroupConfig, durationOption, numberOption, type Reset } from "../../options/options.js"
 import type { ReaderOptions } from "../record-reader.js"
 import { defaultAssignors } from "./default-assignors.js"
 import { builtIn, type GroupAssignor } from "./group-assignor.js"
@@ -26,7 +20,6 @@ export const ownMembership: unique symbol = Symbol("ownMembership")
 export type InternalGroupConfig = ConsumerGroupConfig & {
   /** Replaces `assignors`. Such a member may have no topics, as in kafkajs. */
   readonly [ownAssignors]?: readonly GroupAssignor[]
-  readonly [resetsAsKafka]?: true
   readonly [ownMembership]?: GroupConsumerOptions["membership"]
 }
 

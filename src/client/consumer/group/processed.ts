@@ -55,7 +55,10 @@ export class Processed {
   readonly #lost = new Set<string>()
   readonly #former = new FormerOffsets()
 
-  constructor(private readonly env: Env) {}
+  constructor(
+    private readonly env: Env,
+    private readonly onCommitted: (assigned: Assigned) => void = () => {},
+  ) {}
 
   get partitions(): TopicPartition[] {
     return [...this.#assigned.values()].map(({ topic, partition }) => ({ topic, partition }))
@@ -142,6 +145,16 @@ export class Processed {
     })
   }
 
+  /** The starts of these partitions, which have no commit and are read from their beginning. */
+  atBeginning(partitions: readonly TopicPartition[]): Start[] {
+    return partitions.map(({ topic, partition }) => {
+      const assigned = this.of(topic, partition)!
+      const isUncommitted = (): boolean =>
+        this.isStill(assigned) && !assigned.position.life.isOver && assigned.committed < 0
+      return { assigned, offset: 0, isUncommitted }
+    })
+  }
+
   /** The program has processed the records of the last poll. */
   processed(): void {
     while (this.#pending.length > 0) this.#pending.pop()!.pendingFrom = undefined
@@ -156,6 +169,7 @@ export class Processed {
     assigned.isStartMark = noteIn(metadata)?.isStart === true
     if (offset >= assigned.position.offset) assigned.uncommittedFrom = undefined
     else if (assigned.uncommittedFrom !== undefined) assigned.uncommittedFrom = offset
+    this.onCommitted(assigned)
   }
 
   /** Whether a partition was given up after its records were returned and before they were committed. */

@@ -17,6 +17,8 @@ export interface StartOfPartition extends CommittedOffset {
   readonly isStartMark: boolean
   /** No commit of the topic has a note, and this one could. */
   readonly lacksNote: boolean
+  /** The partition has had a commit, and the brokers have lost it. */
+  readonly hasLostCommit: boolean
   readonly stored: string | undefined
   /** The topic for which the offset was requested. */
   readonly life: TopicLife
@@ -28,6 +30,9 @@ export class Starts {
   readonly #added = new AddedPartitions((metadata) => noteIn(metadata)?.firstPartitions)
   /** Partitions that this member has given up without a commit. Each has the offset to continue at, or -1. */
   readonly #givenUp = new Map<string, { readonly life: TopicLife; readonly offset: number }>()
+  /** The partitions that this member has seen with a commit, whoever has them. */
+  readonly #committed = new Set<string>()
+  #hasReadAll = false
   /** Set while the metadata may be older than the member, and so lack partitions that are older than the group. */
   #refreshed: Promise<void> | undefined
 
@@ -54,6 +59,36 @@ export class Starts {
     return this.fromByTopic.get(topic) ?? this.options.from
   }
 
+  /** The group starts at the end of one of its topics. */
+  get isAtEnd(): boolean {
+    return this.options.topics.some((topic) => this.#fromOf(topic) === "latest")
+  }
+
+  /** The partition has a commit. */
+  committed({ topic, partition }: TopicPartition): void {
+    if (this.#fromOf(topic) === "latest") this.#committed.add(partitionKey(topic, partition))
+  }
+
+  /** A partition that is not among these would be read from a later end, as far as this member knows. */
+  lacksCommitBeside(own: readonly TopicPartition[]): boolean {
+    const ownKeys = new Set(own.map(({ topic, partition }) => partitionKey(topic, partition)))
+    const lacksCommit = (topic: string, partition: number): boolean =>
+      !ownKeys.has(partitionKey(topic, partition)) &&
+      !this.#committed.has(partitionKey(topic, partition)) &&
+      !this.#added.has({ topic, partition })
+    return this.options.topics
+      .filter((topic) => this.#fromOf(topic) === "latest")
+      .some((topic) => this.cluster.topic(topic)?.partitions.some((_, index) => lacksCommit(topic, index)) ?? true)
+  }
+
+  /** Reads the commits of all partitions. Errors: those of `GroupOffsets.fetch`. */
+  async readAllCommits(mayGoOn: () => boolean): Promise<CommittedOffset[]> {
+    const all = await this.offsets.fetchTopics(this.options.topics, mayGoOn)
+    for (const each of all) if (each.offset >= 0) this.committed(each)
+    this.#hasReadAll = true
+    return all
+  }
+
   /** Takes the numbers of partitions from the metadata. */
   look(): void {
     if (this.#refreshed !== undefined) return
@@ -74,12 +109,17 @@ export class Starts {
   /** A start mark counts only for a member that would start at the end. Errors: those of `GroupOffsets.fetch`. */
   async of(partitions: readonly TopicPartition[], mayGoOn: () => boolean): Promise<StartOfPartition[]> {
     const lives = new Map(partitions.map(({ topic }) => [topic, this.lives.of(topic)]))
+    // Only commits that were known before the request count as lost. Another member may commit while it is on its way.
+    const hadCommit = partitions.map(({ topic, partition }) => this.#committed.has(partitionKey(topic, partition)))
     const committed = await this.offsets.fetch(partitions, mayGoOn)
     const skipping = committed.filter(({ topic }) => this.#fromOf(topic) !== "earliest")
     if (skipping.length > 0) await this.#refreshed
     this.look()
     await this.#added.learn(skipping, (topics) => this.offsets.fetchTopics(topics, mayGoOn))
-    return committed.map((each) => {
+    // So a member of a group that has run before has started as soon as it has its partitions.
+    if (!this.#hasReadAll && this.lacksCommitBeside(partitions)) await this.readAllCommits(mayGoOn)
+    return committed.map((each, index) => {
+      if (each.offset >= 0) this.committed(each)
       const from = this.#fromOf(each.topic)
       const isStartMark = noteIn(each.metadata)?.isStart === true
       const isOverruled = isStartMark && from !== "latest"
@@ -89,6 +129,7 @@ export class Starts {
       const isNoted = this.#added.isNoted(each.topic)
       // A group that never commits would read all of the partition again after each rebalance.
       const isNew = this.#added.has(each) && (isNoted || givenUpAt === undefined)
+      const hasLostCommit = each.offset < 0 && hadCommit[index]!
       const first = life.isSuccessor ? "earliest" : from
       return {
         ...each,
@@ -96,7 +137,8 @@ export class Starts {
         metadata: withoutNote(each.metadata),
         stored: storedIn(each.metadata),
         life,
-        from: isNew ? "earliest" : (givenUpAt ?? -1) >= 0 ? givenUpAt! : first,
+        hasLostCommit,
+        from: isNew || hasLostCommit ? "earliest" : (givenUpAt ?? -1) >= 0 ? givenUpAt! : first,
         lacksNote: from !== "earliest" && !isNoted && each.offset >= 0 && each.metadata === "",
         isStartMark: isStartMark && !isOverruled,
       }

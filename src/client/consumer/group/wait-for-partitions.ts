@@ -42,13 +42,18 @@ export class WaitForPartitions {
     } else if (hadPartitions && !this.#isEnded) this.#begin()
   }
 
+  /** The group has kept the member's request to join waiting for longer than usual. */
+  get isKeptOut(): boolean {
+    return this.member.joiningMs() >= usualJoinMs
+  }
+
   get status(): Status {
     const { member, groupId } = this
     const problem = member.problem()
     if (problem !== undefined) return waiting(problem)
     if (member.hasPartitions()) return working
     const isLong = this.#waitedMs >= usualWaitMs
-    if (isLong && (member.isAccepted() || member.joiningMs() >= usualJoinMs))
+    if (isLong && (member.isAccepted() || this.isKeptOut))
       return waitingForMembers(`other members of the group ${groupId} have the partitions, or are still joining`)
     if (!this.#hasWorked) return starting(`the consumer joins the group ${groupId}`)
     return isLong ? waiting(`the consumer is out of the group ${groupId}, and joins it again`) : working
