@@ -56,6 +56,10 @@ export class Model {
   #hasStarted: boolean
   /** The topic is new, and a group may not have stored its start in it. */
   #isStartUnstored = false
+  /** It was stopped in that state. So it may get the later records, and need not. */
+  #mayHaveStarted = false
+  /** The broker has lost the group, and a member may still read until its next heartbeat tells it. */
+  #mayBeOutside = false
 
   constructor(
     private readonly from: From,
@@ -73,9 +77,9 @@ export class Model {
     this.entries.push(entry)
     this.#all.push(entry)
     const due = this.#dues.getOrInsert(entry.id, { least: 0, most: 0, got: 0 })
-    if (!this.#hasStarted || (entry.isCopy && this.traits.hasGroup)) return
-    due.least = Math.max(due.least, due.got) + 1
-    due.most++
+    if (entry.isCopy && this.traits.hasGroup) return
+    if (this.#hasStarted) due.least = Math.max(due.least, due.got) + 1
+    if (this.#hasStarted || this.#mayHaveStarted) due.most += this.#mayBeOutside ? 2 : 1
   }
 
   /** No open transaction is at or before it. */
@@ -97,7 +101,11 @@ export class Model {
 
   /** The last process has ended. The deletion of a topic takes the offsets of its groups along. */
   stopped(): void {
-    if (this.#isStartUnstored) this.#forgetStart()
+    this.#mayBeOutside = false
+    if (!this.#isStartUnstored) return
+    this.#forgetStart()
+    this.#isStartUnstored = false
+    this.#mayHaveStarted = true
   }
 
   #forgetStart(): void {
@@ -111,6 +119,11 @@ export class Model {
     if (!this.traits.isExact) for (const due of this.#dues.values()) if (due.most > 0) due.most++
   }
 
+  /** The broker loses its data while a process runs. */
+  wiped(): void {
+    this.#mayBeOutside = this.traits.hasGroup === true
+  }
+
   /** The reader says that it cannot continue. The program loads its state anew, and starts at the end again. */
   toldOfLoss(reason: string): void {
     if (!this.hasLost) fail("start", `the reader gives up with "${reason}", but no record was deleted`)
@@ -119,6 +132,7 @@ export class Model {
 
   /** The reader has all that it could get, and has had time to store that. */
   settled(): void {
+    this.#mayBeOutside = false
     this.#isStartUnstored = false
   }
 
@@ -127,6 +141,7 @@ export class Model {
     this.hasLost = true
     this.#isStartUnstored = this.traits.hasGroup === true
     if (!isRunning) this.stopped()
+    this.#mayHaveStarted = false
   }
 
   #remove(gone: readonly Entry[]): void {

@@ -73,7 +73,10 @@ class Play {
     trim: (id) => this.#site.trim(id),
     recreate: () => this.#site.recreate(this.#processes.length > 0),
     restart: () => this.#site.restart(),
-    wipe: () => this.#site.wipe(this.#processes.length > 0),
+    wipe: () => {
+      if (this.#processes.length > 0) this.#model.wiped()
+      return this.#site.wipe(this.#processes.length > 0)
+    },
     redrive: () => this.#site.redrive(),
     start: () => this.#startUpTo(1),
     join: () => this.#startUpTo(2),
