@@ -94,7 +94,6 @@ export class Consumer<R = ConsumerRecord> extends RecordReader<R> {
     this.#replaced.set(topic, positions)
     for (const position of positions) {
       position.rewind(position.returnedOffset)
-      this.pauses.removed(position)
       fetcher.remove(topic, position.partition)
     }
     const partitions = options.topics.includes(topic)

@@ -82,7 +82,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   /** @internal */
   readonly turn: LoopTurn
   protected readonly fetcher: Fetcher
-  protected readonly pauses: ProgramPauses
+  private readonly pauses: ProgramPauses
   readonly #observed: Observed<BatchEvent>
   /** Only with `until`. */
   readonly #transactionWait: TransactionWait | undefined
@@ -473,14 +473,14 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   }
 
   /**
-   * The program gets no records of the topic, or of one partition, until `resume`. The pause of a topic lasts through
-   * rebalances. That of a partition ends when a rebalance takes the partition away.
+   * The program gets no records of the topic, or of one partition, until `resume`. A pause lasts through rebalances:
+   * a partition that returns to this consumer is still paused. Other members read on.
    */
   pause(topic: string, partition?: number): void {
     this.pauses.set(topic, partition, true)
   }
 
-  /** Ends the pause of a partition, or all pauses of a topic. It does nothing for a partition that has moved. */
+  /** Ends the pause of a partition, or all pauses of a topic. */
   resume(topic: string, partition?: number): void {
     this.pauses.set(topic, partition, false)
   }

@@ -9,7 +9,6 @@ import { ClientError, ClosedError } from "../../errors.js"
 import { stopMsDefault } from "../../handlers/handlers.js"
 import type { Fetcher } from "../fetcher.js"
 import type { Until } from "../../options/options.js"
-import type { ProgramPauses } from "../program-pauses.js"
 import type { TopicPartition } from "../record-reader.js"
 import type { Commits } from "./commits.js"
 import { finishedIn } from "../../positions/finished-records.js"
@@ -30,7 +29,6 @@ export interface AssignmentOptions {
 export interface AssignmentParts {
   readonly env: Env
   readonly fetcher: Fetcher
-  readonly pauses: ProgramPauses
   readonly membership: Membership
   readonly offsets: GroupOffsets
   readonly starts: Starts
@@ -43,8 +41,6 @@ export interface AssignmentParts {
   /** The member cannot continue. */
   failed(error: ClientError): void
 }
-
-const namedPausesMax = 10
 
 export class Assignment {
   readonly listeners: RebalanceListeners
@@ -141,7 +137,7 @@ export class Assignment {
   }
 
   async #revoke(partitions: readonly TopicPartition[], isLost: boolean): Promise<void> {
-    const { env, fetcher, pauses, processed, commits, starts, isClosing } = this.parts
+    const { env, fetcher, processed, commits, starts, isClosing } = this.parts
     const going = partitions.flatMap(({ topic, partition }) => processed.of(topic, partition) ?? [])
     if (going.length === 0) return
     const { rebalanceTimeoutMs } = this.options
@@ -156,23 +152,10 @@ export class Assignment {
     for (const each of going) this.#reportedRevoked.add(each)
     this.#revocationReported = this.listeners.notify(isLost ? "lost" : "revoked", going)
     await this.#revocationReported
-    for (const position of positions) pauses.removed(position)
-    this.#warnOfEndedPauses(going)
     for (const each of going) this.#followIfUnfinished(each)
     for (const { position, committed } of going)
       if (committed < 0) starts.givenUp(position, processed.processedOffset(position))
     for (const each of going) if (processed.remove(each)) fetcher.remove(each.topic, each.partition)
-  }
-
-  #warnOfEndedPauses(going: readonly Assigned[]): void {
-    const { env, pauses, isClosing } = this.parts
-    const paused = going.filter(({ position }) => pauses.endsWith(position))
-    if (paused.length === 0 || isClosing()) return
-    const names = paused.slice(0, namedPausesMax).map(({ topic, partition }) => `${topic}-${partition}`)
-    const more = paused.length > names.length ? ` and ${paused.length - names.length} more` : ""
-    const advice = "pause(topic) without a partition lasts through rebalances"
-    const line = `a rebalance has ended the pause of ${names.join(", ")}${more}. ${advice}`
-    env.log.log("warn", line, { groupId: this.options.groupId })
   }
 
   #followIfUnfinished({ position }: Assigned): void {

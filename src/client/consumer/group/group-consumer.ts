@@ -108,7 +108,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   ) {
     super(env, cluster, options, options.topics)
     const { groupId, topics } = options
-    const { fetcher, pauses } = this
+    const { fetcher } = this
     const processed = (this.#processed = new Processed(env, (assigned) => {
       this.starts.committed(assigned)
       this.#startWatch.look()
@@ -168,7 +168,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     this.#startWatch = new StartWatch(env, processed, starts, this.#startingMember(), options)
     this.#assignment = new Assignment(
       {
-        ...{ env, fetcher, pauses, membership, offsets, starts, processed, commits },
+        ...{ env, fetcher, membership, offsets, starts, processed, commits },
         isClosing: () => this.closing.hasBegun,
         changed: (hadPartitions) => {
           this.#wait.changed(hadPartitions)
