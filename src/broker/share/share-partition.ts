@@ -160,7 +160,7 @@ export class SharePartition implements AdvanceListener {
     const settings = home.settings(key.groupId, this.partition)
     // A record that arrives while the state is read was produced after the fetch, so the group must get it.
     const isAtEnd = settings.offsetReset.type === "latest" && this.partition.offsets.knowsCommitted
-    const endOffset = isAtEnd ? this.partition.highWatermark : undefined
+    const endOffset = isAtEnd ? this.#endOffset(settings) : undefined
     const readFrom = (offset: Offset) => home.states.read(key, leaderEpoch, offset)
     const state = await readFrom(0)
     if (state.errorCode !== Errors.NONE) return this.drop(refusalOf(state))

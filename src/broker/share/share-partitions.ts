@@ -331,13 +331,14 @@ export class SharePartitions {
     })
   }
 
-  async #firstOffset(partition: Partition, { offsetReset }: ShareSettings): Promise<Offset | Refusal> {
+  async #firstOffset(partition: Partition, { offsetReset, isolation }: ShareSettings): Promise<Offset | Refusal> {
     if (offsetReset.type === "earliest") return partition.logStartOffset
     const services = this.options.services()
     const { clock } = services.env
     const deadlineMs = clock.monotonicMs() + services.configs.brokerNumber("remote.list.offsets.request.timeout.ms")
-    const lookUp = (timestamp: number) =>
-      lookUpOffset(services, partition, timestamp, "read_uncommitted", () => deadlineMs)
+    // The records of an open transaction are later ones for a group that gets them only after their commit.
+    const visible = offsetReset.type === "latest" ? isolation : "read_uncommitted"
+    const lookUp = (timestamp: number) => lookUpOffset(services, partition, timestamp, visible, () => deadlineMs)
     const endOffset = partition.highWatermark
     const { errorCode, offset } = await lookUp(
       offsetReset.type === "duration" ? Math.max(0, clock.wallMs() - offsetReset.durationMs) : -1,

@@ -111,6 +111,8 @@ export class QueueDefiner {
   /** The brokers know where the queue starts. */
   #hasStart = false
   #keepsStart = false
+  /** The brokers have stored the definition before. If they lack it now, they have lost their data. */
+  #hasBegun = false
 
   constructor(
     private readonly cluster: Cluster,
@@ -148,8 +150,10 @@ export class QueueDefiner {
     const { cluster, admin, signal } = this
     const { group } = this.#definition
     if (!this.#hasStart) this.#fromStart = !this.#keepsStart && !(await hasOwn(admin, group, resetSetting, signal))
-    const result = await defineQueue(cluster, this.#definition, { fromStart: this.#fromStart, isRepeated }, signal)
+    const fromStart = this.#fromStart || this.#hasBegun
+    const result = await defineQueue(cluster, this.#definition, { fromStart, isRepeated }, signal)
     const isStored = !(result instanceof BrokerError)
+    this.#hasBegun ||= isStored
     if (!isStored && memberErrors.includes(result.errorCode)) return undefined
     if (!isStored && !this.#hasStart && this.#fromStart) await startAtFirstJob(cluster, admin, group, signal)
     this.#hasStart = true

@@ -85,6 +85,7 @@ export class Queue<R = ConsumerRecord, Result = unknown> implements AsyncDisposa
     this.#member = new ShareMember(env, cluster, options, () => this.#restoreSettings())
     this.#admin = new Admin(env, cluster, { timeoutMs: options.maxBlockMs })
     this.#member.hasPriorities = options.settings[ruleSettings.hasPriorities] === "true"
+    this.#member.startsAtEnd = options.settings[resetSetting] === "latest"
     this.#member.onPriority = async () => {
       const lines = await warnUnlessPriorities(cluster, this.#admin, options, this.#ended.signal)
       this.warnings = [...this.warnings, ...lines]
@@ -110,7 +111,7 @@ export class Queue<R = ConsumerRecord, Result = unknown> implements AsyncDisposa
     if (this.#runEnd !== undefined || this.#run?.run.isStopping) return stopped("the run has ended")
     const problem = this.cluster.problemOf(topics)
     if (problem !== undefined) return waiting(problem)
-    if (member.hasHadPartitions) return this.#run?.run.stuck.addTo(working) ?? working
+    if (member.hasStarted) return this.#run?.run.stuck.addTo(working) ?? working
     return starting(
       this.#preparing === undefined ? "neither run nor receive has been called" : `the queue joins the group ${group}`,
     )

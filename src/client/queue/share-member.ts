@@ -82,7 +82,10 @@ export class ShareMember implements SessionHost, KeeperHost {
   readonly retryTopics = new Set<string>()
   lockMs = lockMsDefault
   keepLocksMs = keepLocksMsDefault
-  hasHadPartitions = false
+  /** It has had partitions. With `startsAtEnd`, it has also opened their sessions. */
+  hasStarted = false
+  /** The group starts at "latest", which a broker decides at the first fetch. */
+  startsAtEnd = false
   /** Why the member has ended. */
   refusal: unknown
   /** Set while the takers store dead letters: they process this number of deliveries of a record. */
@@ -174,7 +177,8 @@ export class ShareMember implements SessionHost, KeeperHost {
     const { routes } = this
     const nowMs = this.env.clock.monotonicMs()
     if (!this.#isClosing) routes.update()
-    this.hasHadPartitions ||= routes.fetching.length > 0
+    this.hasStarted ||=
+      routes.fetching.length > 0 && (!this.startsAtEnd || routes.fetching.every(({ isOpen }) => isOpen))
     if (this.#aheadUntilMs > 0 && nowMs >= this.#aheadUntilMs) this.#giveBackReady()
     this.#handOut()
     this.#followAhead(nowMs)
@@ -196,7 +200,7 @@ export class ShareMember implements SessionHost, KeeperHost {
     const { hasBacklog } = this
     let wanted = -this.#ready.length
     let untilMs = Number.POSITIVE_INFINITY
-    let opensSessions = false
+    let opensSessions = this.startsAtEnd && !this.hasStarted && this.takers.size > 0
     for (const taker of this.takers) {
       opensSessions ||= taker.opensSessions === true
       wanted += taker.wanted + (hasBacklog && taker.wanted > 0 ? (taker.ahead ?? 0) : 0)
