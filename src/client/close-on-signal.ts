@@ -8,8 +8,8 @@ import { type OptionNames, refuseUnknownOptions } from "./options/unknown-option
 
 export interface CloseOnSignalOptions {
   /**
-   * The time for the running requests of a server, and for each part. Consumers, queues and stream applications have
-   * their own `stopTimeout`. Default: "30s".
+   * The time for the running requests of a server, for the bodies of `for await` loops, and for each part. Handlers of
+   * consumers, queues and stream applications have their own `stopTimeout`. Default: "30s".
    */
   readonly stopTimeout?: Duration | undefined
 }
@@ -23,9 +23,11 @@ export function closeOnSignal(options: CloseOnSignalOptions, ...parts: readonly 
  * then ends when it has nothing left to do. A second signal ends it at once. If a part fails, its error is printed, the
  * others are closed nevertheless, and the exit code is 1.
  *
+ * The `for await` loops of a consumer, or of a client's groups, end first. Their bodies get 30 s to finish.
+ *
  * The running requests of a server get 30 s to finish. Its event streams and WebSockets are closed. A part fails if it
  * needs more than 30 s, not counting the time in which Ottla waits for requests or handlers, or sends its last records.
- * Then the process is ended after its last part. `{ stopTimeout }` before the parts changes both limits.
+ * Then the process is ended after its last part. `{ stopTimeout }` before the parts changes these limits.
  */
 export function closeOnSignal(...parts: readonly Closable[]): void
 export function closeOnSignal(...given: readonly (CloseOnSignalOptions | Closable)[]): void {

@@ -5,6 +5,7 @@
  * access to the outside world goes through `env`.
  */
 import { inspect } from "node:util"
+import { endLoops } from "../core/env/close-part.js"
 import type { Env, Logger } from "../core/env/env.js"
 import type { ConnectionSecurity } from "../core/security/connection-security.js"
 import { Admin } from "./admin/admin.js"
@@ -451,15 +452,29 @@ export class ClientCore implements AsyncDisposable {
     return [...this.#open].filter((each) => each instanceof GroupConsumer || each instanceof Queue)
   }
 
+  /** A handler or a loop may be waiting for a record that lingers. */
+  #flush(): void {
+    for (const each of this.#open)
+      if (each instanceof Producer) inBackground(this.env, "sending records before a close", each.flush())
+  }
+
+  /**
+   * Only the loops of groups end. Their bodies, and running handlers, may still need to read without a group.
+   * @internal
+   */
+  async [endLoops](limitMs: number): Promise<void> {
+    this.#flush()
+    const members = [...this.#open].filter((each) => each instanceof GroupConsumer)
+    await Promise.all(members.map((each) => each[endLoops](limitMs)))
+  }
+
   /**
    * Closes the consumers of groups and the queues, and refuses new ones. Their handlers can use the rest of the client.
    * @internal
    */
   async closeMembers(): Promise<void> {
     this.#acceptsMembers = false
-    // A handler may be waiting for a record that lingers.
-    for (const each of this.#open)
-      if (each instanceof Producer) inBackground(this.env, "sending records before a close", each.flush())
+    this.#flush()
     const readers = this.#readers.map(({ closing }) => closing.begin())
     await Promise.all([...readers, ...Array.from(this.#otherMembers, (each) => each.close())])
   }

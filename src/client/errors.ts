@@ -167,9 +167,9 @@ export class TransactionError extends ClientError {
 }
 
 /**
- * The next record of a partition cannot be read because it is damaged or cannot be decompressed. The position does not
- * change, so further calls fail with the same error until the consumer seeks past the record. To read other partitions
- * first, `pause` this one.
+ * The next record of a partition cannot be read: it is damaged, cannot be decompressed, or has a delay that has not
+ * ended. The position does not change, so further calls fail with the same error until the consumer seeks past the
+ * record. To read other partitions first, `pause` this one.
  */
 export class UnreadableError extends ClientError {
   override name = "UnreadableError"

@@ -5,6 +5,7 @@
  * Subclasses decide which partitions are read. Invariant: an iteration takes one record at a time, so `position` is
  * where a restart continues. After `close` no records are returned and no call waits.
  */
+import { endLoops } from "../../core/env/close-part.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import { contentBytesOf } from "../../core/protocol/record-outline.js"
 import type { Cluster } from "../cluster/cluster.js"
@@ -15,6 +16,7 @@ import { type AcrossPartitions, acrossWaitOf, BatchWait } from "./batch-wait.js"
 import { type DecodedPart, decodeParts } from "./decoded-parts.js"
 import { Fetcher, type FetcherOptions } from "./fetcher.js"
 import type { Jump, Position } from "../positions/position.js"
+import { LoopBodies } from "./loop-bodies.js"
 import { ProgramPauses } from "./program-pauses.js"
 import type { ConsumerRecord } from "../record.js"
 import type { TopicLives } from "./topic-lives.js"
@@ -84,6 +86,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   protected readonly fetcher: Fetcher
   private readonly pauses: ProgramPauses
   readonly #observed: Observed<BatchEvent>
+  readonly #bodies: LoopBodies
   /** Only with `until`. */
   readonly #transactionWait: TransactionWait | undefined
   #wake: (() => void) | undefined
@@ -104,6 +107,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   ) {
     this.#observed = cluster.observer.batch
     this.turn = new LoopTurn(env)
+    this.#bodies = new LoopBodies(env)
     this.fetcher = new Fetcher(env, cluster, fetcherOptions, {
       added: (position) => this.pauses.added(position),
       arrived: () => this.wakeUp(),
@@ -221,6 +225,11 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
 
   /** See `FetcherEvents`. */
   protected closedBatch(_position: Position): void {}
+
+  /** Why the program must not get this record yet. Called only for records with headers. */
+  protected refusalOf(_record: ConsumerRecord): ClientError | undefined {
+    return undefined
+  }
 
   /** A poll returns this number of records of the partition, or across partitions. */
   protected batchBegins(_position: Position | undefined, _records: number): void {}
@@ -388,6 +397,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
       while (records.length < max && bytesLeft > 0) {
         const record = position.next()
         if (record === undefined) break
+        if (record.headers.length > 0) this.#stopIfRefused(position, record)
         records.push(record)
         bytesLeft -= contentBytesOf(record)
       }
@@ -401,6 +411,15 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     this.turn.handOut()
     if (!position.hasBuffered || position.bufferedBytes < this.fetcherOptions.partitionMaxBytes / 2) this.fetcher.stir()
     return bytesLeft
+  }
+
+  /** The position returns to a refused record. It is fetched again, so each later call judges it anew. */
+  #stopIfRefused(position: Position, record: ConsumerRecord): void {
+    const refusal = this.refusalOf(record)
+    if (refusal === undefined) return
+    position.rewind(Number(record.offset))
+    this.fetcher.stir()
+    throw refusal
   }
 
   /** Throws the error of `fail` once. Call it only without records, because those that were read before come first. */
@@ -432,17 +451,34 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   }
 
   async *#iterate<T>(options: Polling, itemOf: (records: R[]) => T): AsyncGenerator<T> {
+    const bodies = this.#bodies
     try {
       while (!this.#isClosed) {
         // Asking for the next record means that the previous one is processed, also if the iteration ends here.
         if (options.signal?.aborted === true) return void this.asked()
-        const records = await this.pollWith(options)
-        if (records.length > 0) yield itemOf(records)
-        else if (this.isAtEnd) return
+        if (bodies.isEnding) this.asked()
+        const records = bodies.isEnding ? [] : await this.pollWith(options)
+        // Records that have arrived during the stop stay unprocessed.
+        if (bodies.isEnding) return await bodies.closed
+        if (records.length === 0) {
+          if (this.isAtEnd) return
+          continue
+        }
+        bodies.began()
+        try {
+          yield itemOf(records)
+        } finally {
+          bodies.ended()
+        }
       }
     } catch (error) {
       if (!(error instanceof ClosedError)) throw error
     }
+  }
+
+  /** @internal */
+  [endLoops](limitMs: number): Promise<void> {
+    return this.#bodies.end(limitMs, this.groupId)
   }
 
   [Symbol.asyncIterator](): AsyncGenerator<R> {
@@ -511,6 +547,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   protected endReading(): void {
     this.#wasAtEnd = this.isAtEnd
     this.#isClosed = true
+    this.#bodies.close()
     this.#transactionWait?.end()
     this.fetcher.close()
     this.wakeUp()

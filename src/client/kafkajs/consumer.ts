@@ -234,6 +234,7 @@ export class Consumer {
       group: config.groupId,
       topics: [...beginnings.keys()],
       autoCommit: false,
+      ignoreDelays: true,
       from: [...beginnings.values()].some(Boolean) ? "earliest" : "latest",
       [ownAssignors]: this.#assignors,
       ...this.#times,

@@ -106,6 +106,7 @@ const consumer: OptionNames<ConsumerConfig & { group?: undefined }> = {
 const { partitions: _, ...shared } = consumer
 const groupConsumer: OptionNames<ConsumerGroupConfig> = {
   ...shared,
+  ignoreDelays: true,
   autoCommit: true,
   autoCommitInterval: true,
   groupProtocol: true,

@@ -146,6 +146,11 @@ export interface GroupOptions<T extends ReadTopic = string> extends Omit<Consume
   readonly topics: readonly T[]
   /** Where reading starts in partitions without a committed offset. Required, except with `until`. */
   readonly from?: Reset
+  /**
+   * Takes a record at once although its `delay` has not ended. Default: false, and a new group fails at such a record.
+   * Only a queue waits for delays.
+   */
+  readonly ignoreDelays?: boolean
   /** Commits processed records automatically. Default: true. */
   readonly autoCommit?: boolean
   /** Time between automatic commits. Default: "5s", and earlier when the consumer has nothing to do. */

@@ -5,7 +5,8 @@
  * follows the list of finished records, whose base64 ends at the `=` for readers that know no notes. Metadata that a
  * program has set gets no note, and programs do not see notes.
  *
- * Before this note, `=ottla-stored:1:` and a text can say what the database of a handler has stored.
+ * Before this note, `=ottla-stored:1:` and a text can say what the database of a handler has stored. Between the
+ * two, `=ottla-delays:1` says that the group refuses a record before the end of its delay.
  */
 import { isFinishedText } from "./finished-records.js"
 
@@ -19,22 +20,34 @@ export interface CommitNote {
 const prefix = "=ottla-began:1:"
 const pattern = /=ottla-began:1:([1-9]\d{0,9})(:start)?$/
 const storedPattern = /=ottla-stored:1:([\w.-]+)/
+const delaysNote = "=ottla-delays:1"
+
+const takesNotes = (own: string): boolean => own === "" || isFinishedText(own)
 
 export function withNote(metadata: string, { firstPartitions, isStart }: CommitNote): string {
-  if (metadata !== "" && !isFinishedText(metadata)) return metadata
+  if (!takesNotes(metadata)) return metadata
   return `${metadata}${prefix}${firstPartitions}${isStart ? ":start" : ""}`
 }
 
 /** Call it after `withNote`. */
+export function withDelaysNote(metadata: string): string {
+  const own = withoutNote(metadata)
+  return takesNotes(own) ? `${own}${delaysNote}${metadata.slice(own.length)}` : metadata
+}
+
+export const hasDelaysNote = (metadata: string): boolean => metadata.includes(delaysNote)
+
+/** Call it last. */
 export function withStored(metadata: string, stored: string | undefined): string {
   const own = withoutNote(metadata)
-  if (stored === undefined || (own !== "" && !isFinishedText(own))) return metadata
+  if (stored === undefined || !takesNotes(own)) return metadata
   return `${own}=ottla-stored:1:${stored}${metadata.slice(own.length)}`
 }
 
 export const storedIn = (metadata: string): string | undefined => storedPattern.exec(metadata)?.[1]
 
-export const withoutNote = (metadata: string): string => metadata.replace(pattern, "").replace(storedPattern, "")
+export const withoutNote = (metadata: string): string =>
+  metadata.replace(pattern, "").replace(storedPattern, "").replace(delaysNote, "")
 
 export function noteIn(metadata: string): CommitNote | undefined {
   const found = pattern.exec(metadata)

@@ -4,8 +4,10 @@ import type { GroupConsumer } from "../../../src/client/consumer/group/group-con
 import type { ConsumerRecord } from "../../../src/client/record.js"
 import { ClientCore } from "../../../src/client/core.js"
 import { PositionError } from "../../../src/client/follow/position-error.js"
+import { stopMsDefault } from "../../../src/client/handlers/handlers.js"
 import { logLevel } from "../../../src/client/kafkajs/constants.js"
 import { KafkaCore } from "../../../src/client/kafkajs/kafka.js"
+import { closePart } from "../../../src/core/env/close-part.js"
 import { pause } from "../../../src/core/env/waiting.js"
 import {
   bothStarts,
@@ -30,10 +32,13 @@ export const loggerOf = ({ env }: Program): { warn(message: string): void } => (
 export const clientOf = (program: Program): ClientCore =>
   new ClientCore(program.env, { bootstrap: program.bootstrap, logger: loggerOf(program) })
 
+/** As `closeOnSignal(client)` does. */
+const stop = (client: ClientCore): Promise<unknown> => closePart(client, stopMsDefault)
+
 async function whenReady(program: Program, client: ClientCore, consumer: Consumer | GroupConsumer): Promise<Running> {
   while (!consumer.status.ready) await pause(program.env.timers, 1)
   return {
-    stop: () => client.close(),
+    stop: () => stop(client),
     pause(partition) {
       if (consumer.reads(topic, partition)) consumer.pause(topic, partition)
       return consumer.reads(topic, partition)
@@ -102,7 +107,7 @@ async function startFollower(program: Program): Promise<Running> {
     }
   }
   program.watch(follow())
-  return { stop: () => client.close() }
+  return { stop: () => stop(client) }
 }
 
 export const clientReaders: Readonly<Record<string, Reader>> = {
@@ -144,7 +149,7 @@ export const clientReaders: Readonly<Record<string, Reader>> = {
       const queue = client.queue({ group, topics, from: program.from })
       program.watch(queue.run(({ value }) => program.handle(idOf(value))))
       await queue.ready()
-      return { stop: () => client.close() }
+      return { stop: () => stop(client) }
     },
   },
   follower: { events: eventsOf.withPosition, starts: ["latest"], isExact: true, start: startFollower },

@@ -28,6 +28,7 @@ import { ClassicMembership, type ClassicMembershipOptions } from "./classic-memb
 import { withoutNote } from "../../positions/commit-notes.js"
 import { Commits, type CommitsOptions, goodbyeMs, type OffsetAndMetadata } from "./commits.js"
 import { ConsumerMembership, type ConsumerMembershipOptions } from "./consumer-membership.js"
+import { refusalOf } from "./early-records.js"
 import type { Joined, Membership, MembershipOptions, MembershipOwner } from "./membership.js"
 import { type MembershipHost, MembershipLoop } from "./membership-loop.js"
 import { GroupOffsets } from "./offsets.js"
@@ -50,6 +51,8 @@ export interface GroupConsumerOptions extends ReaderOptions, MembershipOptions, 
     | { readonly name: "consumer"; readonly serverAssignor: string | null }
   /** Creates the membership of the consumer protocol. */
   readonly membership?: ((options: ConsumerMembershipOptions, owner: MembershipOwner) => Membership) | undefined
+  /** If the group is new, the member refuses a record before the end of its delay. */
+  readonly mayRefuseDelays: boolean
   readonly maxPollIntervalMs: number
   readonly maxBlockMs: number
 }
@@ -313,6 +316,10 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     this.activity.handedOut(position, records)
   }
 
+  protected override refusalOf(record: ConsumerRecord): ClientError | undefined {
+    return this.starts.refusesDelays === true ? refusalOf(record, this.env.clock) : undefined
+  }
+
   protected override closedBatch(position: Position): void {
     this.#processed.work?.copyWaiting(position)
   }
@@ -530,6 +537,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    * leave the group before its session ends.
    *
    * It does not wait for the records that `poll` or an iteration has returned last. They are read again.
+   * `closeOnSignal` waits for the body of a loop.
    */
   close(): Promise<void> {
     return this.closing.close()

@@ -64,6 +64,8 @@ export function groupConsumerOptions(
     rebalanceTimeoutMs: durationOption("rebalanceTimeout", config.rebalanceTimeout, maxPollIntervalMs, 1),
     autoCommitIntervalMs: autoCommit ? autoCommitIntervalMs : undefined,
     commitsWhenIdle: autoCommit && config.autoCommitInterval === undefined,
+    // Kafka's tools read as Java's consumer does.
+    mayRefuseDelays: config.ignoreDelays !== true && reading.resetsAsKafka !== true,
     protocol: protocolOf(config, groupId),
     membership: config[ownMembership],
   }

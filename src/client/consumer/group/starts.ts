@@ -6,7 +6,7 @@ import type { TopicPartition } from "../record-reader.js"
 import type { TopicLives } from "../topic-lives.js"
 import type { TopicLife } from "../../positions/topic-life.js"
 import { AddedPartitions } from "./added-partitions.js"
-import { noteIn, storedIn, withNote, withoutNote } from "../../positions/commit-notes.js"
+import { hasDelaysNote, noteIn, storedIn, withDelaysNote, withNote, withoutNote } from "../../positions/commit-notes.js"
 import { partitionKey } from "./membership.js"
 import type { CommittedOffset, GroupOffsets, OffsetToCommit } from "./offsets.js"
 
@@ -24,9 +24,13 @@ export interface StartOfPartition extends CommittedOffset {
   readonly life: TopicLife
 }
 
+const isPlain = (metadata: string): boolean => metadata === "" || metadata === withDelaysNote("")
+
 export class Starts {
   /** Replaces `from` for single topics. */
   readonly fromByTopic = new Map<string, Reset>()
+  /** The group refuses a record before the end of its delay. Undefined: not known before the first assignment. */
+  refusesDelays: boolean | undefined
   readonly #added = new AddedPartitions((metadata) => noteIn(metadata)?.firstPartitions)
   /** Partitions that this member has given up without a commit. Each has the offset to continue at, or -1. */
   readonly #givenUp = new Map<string, { readonly life: TopicLife; readonly offset: number }>()
@@ -40,7 +44,11 @@ export class Starts {
     private readonly cluster: Cluster,
     private readonly lives: TopicLives,
     private readonly offsets: GroupOffsets,
-    private readonly options: { readonly topics: readonly string[]; readonly from: Reset },
+    private readonly options: {
+      readonly topics: readonly string[]
+      readonly from: Reset
+      readonly mayRefuseDelays?: boolean
+    },
   ) {
     // Also a member without partitions must know the topics, to notice that one is created again.
     for (const topic of options.topics) lives.of(topic)
@@ -117,7 +125,8 @@ export class Starts {
     this.look()
     await this.#added.learn(skipping, (topics) => this.offsets.fetchTopics(topics, mayGoOn))
     // So a member of a group that has run before has started as soon as it has its partitions.
-    if (!this.#hasReadAll && this.lacksCommitBeside(partitions)) await this.readAllCommits(mayGoOn)
+    const all = !this.#hasReadAll && this.lacksCommitBeside(partitions) ? await this.readAllCommits(mayGoOn) : undefined
+    if (partitions.length > 0) this.refusesDelays ??= await this.#isNewGroup(all ?? committed, mayGoOn)
     return committed.map((each, index) => {
       if (each.offset >= 0) this.committed(each)
       const from = this.#fromOf(each.topic)
@@ -139,10 +148,20 @@ export class Starts {
         life,
         hasLostCommit,
         from: isNew || hasLostCommit ? "earliest" : (givenUpAt ?? -1) >= 0 ? givenUpAt! : first,
-        lacksNote: from !== "earliest" && !isNoted && each.offset >= 0 && each.metadata === "",
+        lacksNote: from !== "earliest" && !isNoted && each.offset >= 0 && isPlain(each.metadata),
         isStartMark: isStartMark && !isOverruled,
       }
     })
+  }
+
+  /** A group is new if it has no commit. It stays so, because all its commits have a note. `known`: some commits. */
+  async #isNewGroup(known: readonly CommittedOffset[], mayGoOn: () => boolean): Promise<boolean> {
+    const { topics, mayRefuseDelays } = this.options
+    if (mayRefuseDelays !== true) return false
+    const hasCommit = ({ offset }: CommittedOffset): boolean => offset >= 0
+    const count = topics.reduce((sum, topic) => sum + (this.cluster.topic(topic)?.partitions.length ?? 0), 0)
+    const all = known.some(hasCommit) || known.length === count ? known : await this.readAllCommits(mayGoOn)
+    return !all.some(hasCommit) || all.some(({ metadata }) => hasDelaysNote(metadata))
   }
 
   /** Returns the offset as it is committed. */
@@ -150,10 +169,11 @@ export class Starts {
     return { ...entry, metadata: this.metadataFor(entry.topic, entry.metadata, isStart) }
   }
 
-  /** A group that starts at the beginning of the topic needs no note. */
+  /** A group that starts at the beginning of the topic needs no note on its partitions. */
   metadataFor(topic: string, metadata = "", isStart = false): string {
     const firstPartitions = this.#added.firstCountOf(topic)
-    if (firstPartitions === undefined || this.#fromOf(topic) === "earliest") return metadata
-    return withNote(metadata, { firstPartitions, isStart })
+    const needsNote = firstPartitions !== undefined && this.#fromOf(topic) !== "earliest"
+    const noted = needsNote ? withNote(metadata, { firstPartitions, isStart }) : metadata
+    return this.refusesDelays === true ? withDelaysNote(noted) : noted
   }
 }

@@ -3,6 +3,7 @@ import { constants } from "node:os"
 import { Server } from "node:net"
 import { setTimeout as sleep } from "node:timers/promises"
 import { isInBoundedStop } from "../bounded-stops.js"
+import { type Closable, closePart } from "../close-part.js"
 import { type ConnectionLimits, ServerConnections } from "./server-connections.js"
 
 const signals = ["SIGINT", "SIGTERM"] as const
@@ -28,7 +29,7 @@ export const limitsOf = (stopMs: number): Limits => ({
   exitMs: 1_000,
 })
 
-export type Closable = { close(): unknown } | (() => unknown)
+export type { Closable }
 
 const givenParts = new WeakSet<Closable>()
 let connections: ServerConnections | undefined
@@ -76,7 +77,7 @@ export function closeOnSignalWithin(limits: Limits, parts: readonly Closable[]):
 async function closeWithin(limitMs: number, part: Closable, servers: ServerConnections): Promise<boolean> {
   const isOver = countdown(limitMs)
   let isClosed = false
-  const closed = close(part)
+  const closed = closePart(part, limitMs)
     .catch(fail)
     .then(() => {
       isClosed = true
@@ -113,12 +114,6 @@ function countdown(limitMs: number): (hasConnections: boolean) => boolean {
 function nameOf(part: Closable): string {
   if (typeof part !== "function") return part.constructor?.name ?? "Object"
   return part.name || String(part).replace(/\s+/g, " ").slice(0, sourceCharactersMax)
-}
-
-/** `close` of Node's servers returns no promise, but their disposal does. */
-async function close(part: Closable): Promise<unknown> {
-  if (!("close" in part)) return part()
-  return Symbol.asyncDispose in part ? (part as AsyncDisposable)[Symbol.asyncDispose]() : part.close()
 }
 
 function fail(error: unknown): void {

@@ -186,7 +186,13 @@ export async function readAsMember(
   await prepareTopic()
   const partitions = await partitionsOf({ admin }, topic, undefined)
   const located = await locate(admin, partitions, { kind: "latest" }, startsAtOpenTransaction(flags))
-  const consumer = client.consumer({ group: flags.group!, topics: [topic], from, ...readingOf(flags) })
+  const consumer = client.consumer({
+    group: flags.group!,
+    topics: [topic],
+    from,
+    ignoreDelays: true,
+    ...readingOf(flags),
+  })
   return {
     consumer,
     located,

@@ -96,6 +96,7 @@ export const openGroupConsumer =
       const options: InternalGroupConfig = {
         ...config,
         ...limits,
+        ignoreDelays: true,
         groupProtocol,
         [ownMembership]: (member, owner) => {
           membership = new SharedMembership(member, owner, sharing)
