@@ -10,7 +10,7 @@ import { metadata } from "../../core/protocol/messages/metadata.js"
 import { offsetCommit } from "../../core/protocol/messages/offset-commit.js"
 import { offsetDelete } from "../../core/protocol/messages/offset-delete.js"
 import { offsetFetch } from "../../core/protocol/messages/offset-fetch.js"
-import { withoutNote } from "../positions/commit-notes.js"
+import { hasDelaysNote, noteIn, withDelaysNote, withNote, withoutNote } from "../positions/commit-notes.js"
 import { BrokerError } from "../errors.js"
 import {
   type Call,
@@ -58,8 +58,18 @@ export async function listOffsetsOfGroups(
   groupIds: readonly string[],
   options: CallOptions = {},
 ): Promise<Result<{ readonly groupId: string }, { readonly offsets: CommittedOffset[] }>[]> {
+  return fetchOffsets(routing, groupIds, routing.begin(options), withoutNote)
+}
+
+/** `shown` turns the stored metadata into that of the result. */
+async function fetchOffsets(
+  routing: Routing,
+  groupIds: readonly string[],
+  whole: Call,
+  shown: (metadata: string) => string,
+): ReturnType<typeof listOffsetsOfGroups> {
   const items = groupIds.map((groupId) => ({ groupId }))
-  const outcomes = await routing.byCoordinator(items, routing.begin(options), async (nodeId, batch, call) => {
+  const outcomes = await routing.byCoordinator(items, whole, async (nodeId, batch, call) => {
     const ask = async (part: typeof batch): Promise<readonly FetchedGroup[]> => {
       const groups = part.map(({ groupId }) => ({ groupId, memberId: null, memberEpoch: -1, topics: null }))
       return (await routing.node(nodeId, offsetFetch, { groupId: "", topics: [], groups }, call)).groups
@@ -78,7 +88,7 @@ export async function listOffsetsOfGroups(
       batch,
       ({ groupId }) => groupId,
       groups.map((group) => [group.groupId, group] as const),
-      (group) => offsetsOf(group, names),
+      (group) => offsetsOf(group, names, shown),
     )
   })
   return results(items, outcomes)
@@ -128,6 +138,7 @@ export async function listPendingOffsets(
 function offsetsOf(
   { groupId, errorCode, topics }: FetchedGroup,
   names: ReadonlyMap<string, string>,
+  shown: (metadata: string) => string,
 ): ItemOutcome<{ readonly offsets: CommittedOffset[] }> {
   const offsets: CommittedOffset[] = []
   if (errorCode !== Errors.NONE) return outcome(errorCode, `the offsets of group ${groupId}`, { offsets })
@@ -144,7 +155,7 @@ function offsetsOf(
         partition: each.partitionIndex,
         offset: BigInt(each.committedOffset),
         leaderEpoch: each.committedLeaderEpoch,
-        metadata: withoutNote(each.metadata ?? ""),
+        metadata: shown(each.metadata ?? ""),
       })
     }
   }
@@ -167,6 +178,23 @@ async function namesOf(routing: Routing, topicIds: readonly string[], call: Call
 }
 
 /**
+ * Returns the function that adds the notes of a group to new metadata. Without them, a group that starts at the end
+ * would skip the first records of a partition that is added later. `count`: the present number of partitions.
+ */
+function notesOf(stored: readonly CommittedOffset[]): (topic: string, count: number, metadata: string) => string {
+  const refusesDelays = stored.some(({ metadata }) => hasDelaysNote(metadata))
+  const firstCounts = new Map<string, number>()
+  for (const { topic, metadata } of stored) {
+    const count = noteIn(metadata)?.firstPartitions
+    if (count !== undefined) firstCounts.set(topic, Math.min(count, firstCounts.get(topic) ?? count))
+  }
+  return (topic, count, metadata) => {
+    const noted = withNote(metadata, { firstPartitions: firstCounts.get(topic) ?? count, isStart: false })
+    return refusesDelays ? withDelaysNote(noted) : noted
+  }
+}
+
+/**
  * Commits offsets for a group without members, and creates the group if it does not exist. Groups with members refuse
  * it (UNKNOWN_MEMBER_ID).
  */
@@ -177,11 +205,28 @@ export async function alterGroupOffsets(
   options: CallOptions = {},
 ): Promise<Result<TopicPartition>[]> {
   for (const { offset } of offsets) refuseWrongOffset("offset", offset)
+  if (offsets.length === 0) return []
+  const call = routing.begin(options)
+  // An error that concerns the group comes again with the commit.
+  const [stored] = await fetchOffsets(routing, [groupId], call, (metadata) => metadata)
+  const noted = await commitOffsets(routing, groupId, offsets, call, notesOf(stored!.error ? [] : stored!.offsets))
+  if (!noted.some(({ error }) => error?.code === "OFFSET_METADATA_TOO_LARGE")) return noted
+  return commitOffsets(routing, groupId, offsets, call, (_topic, _count, metadata) => metadata)
+}
+
+async function commitOffsets(
+  routing: Routing,
+  groupId: string,
+  offsets: readonly NewOffset[],
+  whole: Call,
+  noted: ReturnType<typeof notesOf>,
+): Promise<Result<TopicPartition>[]> {
   const items = offsets.map((each) => ({ ...each, groupId }))
-  const outcomes = await routing.byCoordinator(items, routing.begin(options), async (nodeId, batch, call) => {
+  const outcomes = await routing.byCoordinator(items, whole, async (nodeId, batch, call) => {
     const { topics } = await routing.topics([...byTopic(batch).keys()], call)
     const there = topics.filter(({ errorCode }) => errorCode === Errors.NONE)
     const topicIds = new Map(there.map(({ name, topicId }) => [name, topicId]))
+    const counts = new Map(there.map(({ name, partitions }) => [name, partitions.length]))
     const isKnown = ({ topic }: TopicPartition) => topicIds.has(topic)
     const known = batch.filter(isKnown)
     const answer =
@@ -199,7 +244,7 @@ export async function alterGroupOffsets(
                 partitions: partitions.map(({ partition, offset, metadata: text = "" }) => ({
                   partitionIndex: partition,
                   committedOffset: Number(offset),
-                  committedMetadata: text,
+                  committedMetadata: noted(name, counts.get(name)!, text),
                 })),
               })),
             },
