@@ -17,7 +17,7 @@ import type { RecordHandler } from "../../handlers/call.js"
 import { Closing } from "../../handlers/closing.js"
 import { type Handlers, stopMsDefault } from "../../handlers/handlers.js"
 import type { Producer } from "../../producer/producer.js"
-import { failed, type Status, stopped } from "../../status.js"
+import { failed, starting, type Status, stopped } from "../../status.js"
 import type { Position } from "../../positions/position.js"
 import type { ConsumerRecord } from "../../record.js"
 import { type Polling, type ReaderOptions, RecordReader, type TopicPartition } from "../record-reader.js"
@@ -28,6 +28,7 @@ import { ClassicMembership, type ClassicMembershipOptions } from "./classic-memb
 import { withoutNote } from "../../positions/commit-notes.js"
 import { Commits, type CommitsOptions, goodbyeMs, type OffsetAndMetadata } from "./commits.js"
 import { ConsumerMembership, type ConsumerMembershipOptions } from "./consumer-membership.js"
+import { refusalOf } from "./early-records.js"
 import type { Joined, Membership, MembershipOptions, MembershipOwner } from "./membership.js"
 import { type MembershipHost, MembershipLoop } from "./membership-loop.js"
 import { GroupOffsets } from "./offsets.js"
@@ -35,6 +36,7 @@ import { Processed, type Start } from "./processed.js"
 import type { RebalanceListener } from "./rebalance-listeners.js"
 import { ConsumerRun, type RunParts } from "./run.js"
 import { checkedRunOptions, type RunOptions } from "./run-options.js"
+import { type StartingMember, StartWatch } from "./start-watch.js"
 import { Starts } from "./starts.js"
 import { TopicWatch } from "./topic-watch.js"
 import { TransactionalReading } from "./transactional-reading.js"
@@ -50,6 +52,8 @@ export interface GroupConsumerOptions extends ReaderOptions, MembershipOptions, 
     | { readonly name: "consumer"; readonly serverAssignor: string | null }
   /** Creates the membership of the consumer protocol. */
   readonly membership?: ((options: ConsumerMembershipOptions, owner: MembershipOwner) => Membership) | undefined
+  /** If the group is new, the member refuses a record before the end of its delay. */
+  readonly mayRefuseDelays: boolean
   readonly maxPollIntervalMs: number
   readonly maxBlockMs: number
 }
@@ -87,6 +91,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   readonly #assignment: Assignment
   readonly #topics: TopicWatch
   readonly #wait: WaitForPartitions
+  readonly #startWatch: StartWatch
   #run: ConsumerRun | undefined
   /** A run has ended, and the program has not read since. */
   #hasStopped = false
@@ -107,8 +112,11 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   ) {
     super(env, cluster, options, options.topics)
     const { groupId, topics } = options
-    const { fetcher, pauses } = this
-    const processed = (this.#processed = new Processed(env))
+    const { fetcher } = this
+    const processed = (this.#processed = new Processed(env, (assigned) => {
+      this.starts.committed(assigned)
+      this.#startWatch.look()
+    }))
     this.commitsStarts = options.autoCommitIntervalMs !== undefined
     this.closing = new Closing(
       env.timers,
@@ -161,12 +169,14 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       joiningMs: () => this.#loop.joiningMs,
       problem: () => cluster.problemOf(topics),
     })
+    this.#startWatch = new StartWatch(env, processed, starts, this.#startingMember(), options)
     this.#assignment = new Assignment(
       {
-        ...{ env, fetcher, pauses, membership, offsets, starts, processed, commits },
+        ...{ env, fetcher, membership, offsets, starts, processed, commits },
         isClosing: () => this.closing.hasBegun,
         changed: (hadPartitions) => {
           this.#wait.changed(hadPartitions)
+          if (starts.isAtEnd) this.#startWatch.look()
           this.wakeUp()
         },
         commitStarts: (each) => this.#commitStarts(each),
@@ -181,6 +191,18 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     })
     this.#topics.look()
     this.#loop.stir()
+  }
+
+  #startingMember(): StartingMember {
+    return {
+      storesStarts: () => this.commitsStarts || this.transactional.process !== undefined,
+      isInside: () => this.#membership.identity.epoch >= 0 && !this.#assignment.isChanging,
+      isKeptOut: () => this.#wait.isKeptOut,
+      commit: (starts) => {
+        if (this.commitsStarts && starts.length > 0) this.#commits.commitStarts(starts, "debug")
+        return this.#commits.starting
+      },
+    }
   }
 
   #membershipHost(): MembershipHost {
@@ -214,6 +236,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     if (this.#refusal !== undefined) return
     this.#refusal = error
     this.#wait.end()
+    this.#startWatch.end(error)
     this.#membership.ended?.(error)
     const revoked = this.#assignment.loseAll().finally(() => this.fail(error))
     inBackground(this.env, "giving up partitions", revoked)
@@ -276,7 +299,10 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     const failure = this.#refusal === undefined ? this.#run?.failure : { error: this.#refusal }
     if (failure !== undefined) return failed(failure.error)
     if (this.#hasStopped || this.#run?.isStopping) return stopped("the run has ended")
-    return this.activity.stuck.addTo(this.#wait.status)
+    const { status } = this.#wait
+    if (status.ready && this.starts.isAtEnd && !this.#startWatch.hasStarted)
+      return starting(`the group ${this.groupId} fixes its start at the end of its topics`)
+    return this.activity.stuck.addTo(status)
   }
 
   protected override asked(): void {
@@ -289,6 +315,10 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
 
   protected override batchBegins(position: Position | undefined, records: number): void {
     this.activity.handedOut(position, records)
+  }
+
+  protected override refusalOf(record: ConsumerRecord): ClientError | undefined {
+    return this.starts.refusesDelays === true ? refusalOf(record, this.env.clock) : undefined
   }
 
   protected override closedBatch(position: Position): void {
@@ -318,6 +348,28 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   #commitStarts(starts: readonly Start[]): void {
     if (this.commitsStarts) this.#commits.commitStarts(starts)
     else this.transactional.startsAtEnd(starts)
+    this.#startWatch.found(starts)
+  }
+
+  /**
+   * Resolves when the group skips no later record: each partition that it reads from "latest" has a commit. From now
+   * on the member commits its starts, also with `autoCommit: false`; those are start marks. It waits only for a limited
+   * time for the starts of other members. Errors: TimeoutError after `maxBlock`; GroupError; ClosedError.
+   * @internal
+   */
+  storeStarts(): Promise<void> {
+    const uncommitted = this.commitsStarts ? [] : this.#startWatch.uncommitted
+    this.commitsStarts = true
+    if (uncommitted.length > 0) this.#commits.commitStarts(uncommitted)
+    return this.started()
+  }
+
+  /**
+   * Like `storeStarts`, but a member that commits no starts only looks them up.
+   * @internal
+   */
+  async started(): Promise<void> {
+    if (this.starts.isAtEnd) await this.#startWatch.started()
   }
 
   protected override recordsMax(position: Position | undefined, nowMs: number): number {
@@ -486,6 +538,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
    * leave the group before its session ends.
    *
    * It does not wait for the records that `poll` or an iteration has returned last. They are read again.
+   * `closeOnSignal` waits for the body of a loop.
    */
   close(): Promise<void> {
     return this.closing.close()
@@ -498,6 +551,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
 
   async #close(): Promise<void> {
     for (const part of [this.#commits, this.#assignment, this.#topics, this.#wait, this.activity]) part.end()
+    this.#startWatch.end()
     this.endReading()
     const { process } = this.transactional
     if (process !== undefined) await process.handlers.stop(process.ended.promise, stopMsDefault)
