@@ -84,7 +84,7 @@ async function entriesOf(session: QuerySession, topic: ListedTopic, signal: Abor
   for await (const { records } of mergedRecords(
     session,
     new Map([[catalogTopic, { kind: "earliest" }]]),
-    false,
+    "all",
     signal,
   ))
     for (const { key, value } of records) entries.set(String(key), value && entryOf(value))

@@ -72,6 +72,15 @@ export interface QueryStatus {
   readonly error?: string | undefined
 }
 
+/** What the executor gives to the read of a table. */
+export interface TableReading {
+  readonly signal: AbortSignal
+  /** `QuerySession.say`. It gets a note if the rows may be old. */
+  say(line: string): void
+  /** Waits with the caller's rights for the transactions that are open in the table's topic. Errors: ClientError. */
+  passTransactions(): Promise<void>
+}
+
 /** A query service as one caller sees it: each method checks the rights of that caller. Errors: ClientError. */
 export interface RunningQueries {
   /** Rejects if `start` would be refused for rights or limits. Nothing is created before it. */
@@ -88,9 +97,7 @@ export interface RunningQueries {
   read(
     table: Definition,
     keys: readonly Buffer[] | undefined,
-    signal: AbortSignal,
-    /** `QuerySession.say`. It gets a note if the rows may be old. */
-    say: (line: string) => void,
+    reading: TableReading,
     /** The table's topic, if the brokers have described it to the caller for this statement. */
     seen?: SeenTopic,
   ): Promise<AsyncIterable<readonly ConsumerRecord[]> | undefined>

@@ -38,18 +38,21 @@ export async function* joinedRecords(
   const { env, admin, say } = session
   const { clock } = env
   const options = {
-    isReadCommitted: true,
     partitionCount: () => undefined,
     say: (line: string) => say(`note: ${line}`),
   }
   const ofStreams = new Arrivals(env, admin, { ...options, writers: new Map() })
   const ofTables = new Arrivals(env, admin, { ...options, writers, absenceMsMax })
-  const endsOf = async (arrivals: Arrivals, topics: ReadonlyMap<string, unknown>): Promise<Ends> =>
-    new Map(await Promise.all([...topics.keys()].map(async (topic) => [topic, await arrivals.endsOf(topic)] as const)))
+  const endsOf = async (arrivals: Arrivals, topics: ReadonlyMap<string, unknown>): Promise<Ends> => {
+    // Only the open transactions of a table are waited for.
+    const isStable = arrivals === ofStreams
+    const ends = topics.keys().map(async (topic) => [topic, await arrivals.endsOf(topic, isStable)] as const)
+    return new Map(await Promise.all(ends))
+  }
   const close = (): void => ofTables.close()
   signal.addEventListener("abort", close)
 
-  const rows = mergedRecords(session, tables, true, signal, local.timeOf)
+  const rows = mergedRecords(session, tables, "follow", signal, local.timeOf)
   let table: Batch | undefined
   let tableMs = -1
   let wasCrowded = false
@@ -85,7 +88,7 @@ export async function* joinedRecords(
   local.joinedMs = -1
   const startMs = clock.wallMs()
   try {
-    for await (const batch of mergedRecords(session, streams, true, signal, local.timeOf)) {
+    for await (const batch of mergedRecords(session, streams, "follow", signal, local.timeOf)) {
       // The first batch has no records. It tells the caller that the positions are fixed.
       if (admitted === undefined) yield { ...batch, isAtEnd: false }
       if (admitted === undefined && batch.isAtEnd) local.joinedMs = startMs

@@ -41,7 +41,7 @@ export async function print(run: Run, { name, isFromBeginning, interval, limit }
   const kind = isFromBeginning || run.settings["auto.offset.reset"] === "earliest" ? "earliest" : "latest"
   let left = limit ?? Number.POSITIVE_INFINITY
   let seen: number | undefined
-  for await (const { records } of mergedRecords(run.session, new Map([[name.text, { kind }]]), true, signal)) {
+  for await (const { records } of mergedRecords(run.session, new Map([[name.text, { kind }]]), "follow", signal)) {
     if (seen === undefined) await run.begin(columns)
     const before: number = seen ?? 0
     const chosen = records.filter((_, index) => (before + index) % interval === 0).slice(0, left)

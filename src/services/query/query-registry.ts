@@ -98,7 +98,7 @@ export class QueryRegistry implements Registry {
     for (const topic of topics) {
       const samples: ConsumerRecord[] = []
       const from = new Map([[topic, { kind: "before-end", count: sampledOffsets } as const]])
-      for await (const { records } of mergedRecords(this.session, from, false, signal)) {
+      for await (const { records } of mergedRecords(this.session, from, "sample", signal)) {
         samples.push(...records.slice(0, samplesMax))
         if (samples.length >= samplesMax) break
       }

@@ -24,7 +24,7 @@ async function ageOf(
   for await (const { records } of mergedRecords(
     session,
     new Map([[source.topic, { kind: "earliest" }]]),
-    false,
+    "sample",
     signal,
   )) {
     for (const record of records)

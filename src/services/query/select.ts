@@ -10,7 +10,7 @@ import type { Expression, Select } from "../../streams/sql/syntax.js"
 import { typeText } from "../../streams/sql/types.js"
 import { DropNotes } from "./drop-notes.js"
 import { joinedRecords } from "./joined-reader.js"
-import { type Batch, mergedRecords } from "./merged-reader.js"
+import { type Batch, mergedRecords, passTransactions } from "./merged-reader.js"
 import { pullKeys } from "./pull-keys.js"
 import type { Run } from "./run.js"
 import { startOf } from "./settings.js"
@@ -41,15 +41,15 @@ async function* topicRecords(run: Run, { sources, select }: ShownQuery, local: L
     return yield* mergedRecords(
       session,
       new Map([...tables, ...streams]),
-      tables.size === 0 || "inOrder",
+      tables.size === 0 ? "follow" : "followInOrder",
       signal,
       timeOf,
     )
   // In a pull query, a stream meets the present rows of a table.
   if (tables.size > 0)
-    for await (const batch of mergedRecords(session, tables, false, signal, timeOf))
+    for await (const batch of mergedRecords(session, tables, "all", signal, timeOf))
       yield { ...batch, isAtEnd: batch.isAtEnd && streams.size === 0 }
-  if (streams.size > 0) yield* mergedRecords(session, streams, false, signal, timeOf)
+  if (streams.size > 0) yield* mergedRecords(session, streams, "all", signal, timeOf)
 }
 
 async function* topicRows(run: Run, query: ShownQuery, local: LocalQuery): AsyncGenerator<SqlRow[]> {
@@ -108,7 +108,9 @@ async function storeOf(
 ): Promise<Stored | undefined> {
   const table = sources[0]!
   if (select.emit || sources.length > 1 || !table.isTable || table.query === undefined) return undefined
-  return options.queries?.()?.read(table, pullKeys(table.key, select.where), options.signal, session.say, source?.topic)
+  const { signal } = options
+  const reading = { signal, say: session.say, passTransactions: () => passTransactions(session, table.topic, signal) }
+  return options.queries?.()?.read(table, pullKeys(table.key, select.where), reading, source?.topic)
 }
 
 function withoutGroups(error: unknown): [] {

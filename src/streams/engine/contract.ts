@@ -109,9 +109,9 @@ export interface RunningTask {
   /**
    * Processes up to `max` records in the order of their times, and returns their number. It stops early after some
    * milliseconds, if asynchronous functions are at their limit, or if a topic has no buffered record and
-   * `waitsFor(topic)` is true.
+   * `waitsFor(topic)` is true. `hasHiddenInput`: an open transaction holds records back, so the task is not idle.
    */
-  process(max: number, waitsFor: (topic: string) => boolean): number
+  process(max: number, waitsFor: (topic: string) => boolean, hasHiddenInput?: boolean): number
   /** Runs the work that is due by the wall clock. Returns the wall time of the next such work, or Infinity. */
   punctuate(): number
   /**

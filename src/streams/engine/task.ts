@@ -129,7 +129,7 @@ export class Task implements RunningTask {
     return this.#queue(topic).size
   }
 
-  process(max: number, waitsFor: (topic: string) => boolean): number {
+  process(max: number, waitsFor: (topic: string) => boolean, hasHiddenInput = false): number {
     const context = this.#context
     const wallMs = this.host.wallMs()
     const endMs = this.#nowMs() + processMsMax
@@ -157,7 +157,7 @@ export class Task implements RunningTask {
     }
     this.#punctuateStreamTime()
     if (count > 0) this.waits?.worked(wallMs)
-    if (count > 0 || (this.options.idleTimeoutMs !== undefined && this.#hasInput(waitsFor)))
+    if (count > 0 || (this.options.idleTimeoutMs !== undefined && (hasHiddenInput || this.#hasInput(waitsFor))))
       this.#busy = { wallMs, streamTime: context.streamTime }
     this.#endWork()
     return count

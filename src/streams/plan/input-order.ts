@@ -10,6 +10,8 @@ export interface Wait {
   readonly other: string
   /** For all of them. Otherwise only until one has arrived, whose time then decides the order. */
   readonly isForAll: boolean
+  /** `other` has the rows that the records look up. Only then they wait for its open transactions. */
+  readonly isTable: boolean
   /** Topics of the same task from which `other` is made, as in a foreign-key join. They continue during the wait. */
   readonly through: readonly string[]
 }
@@ -37,7 +39,8 @@ function feedersOf({ applicationId, subtopologies }: Plan): Map<string, string[]
   return feeders
 }
 
-export function inputOrderOf(plan: Plan): InputOrder {
+/** Without `waitsForSources`, a record does not wait for a table that its task reads directly in the order of times. */
+export function inputOrderOf(plan: Plan, waitsForSources: boolean): InputOrder {
   const { applicationId, subtopologies, meetings } = plan
   const feeders = feedersOf(plan)
   const readers = new Map(subtopologies.flatMap((each) => inputTopicsOf(each).map((topic) => [topic, each])))
@@ -70,18 +73,22 @@ export function inputOrderOf(plan: Plan): InputOrder {
       if (!subtopology.nodes.includes(sides[0]!)) continue
       const [first, second = []] = sides.map(before) as [string[], string[]?]
       const inputs = [...first, ...second]
-      // The fetcher knows how far each side is behind, unless records are on their way to it.
-      if (!isSecondFirst && !inputs.some((topic) => feeders.has(topic))) continue
+      // The fetcher knows how far each side is behind, unless records are on their way to it. For a lookup that is not
+      // enough: a fetch does not return for a row behind an open transaction, and another broker may answer later.
+      const needsEnds = isLookup && waitsForSources
+      if (!isSecondFirst && !needsEnds && !inputs.some((topic) => feeders.has(topic))) continue
       for (const topic of inputs) awaited.add(topic)
-      const add = (topic: string, other: string, isForAll: boolean): void => {
-        if (topic === other || !(isSecondFirst || feeders.has(other))) return
+      const add = (topic: string, other: string, isTable: boolean): void => {
+        const isAhead = isSecondFirst || feeders.has(other)
+        if (topic === other || !(isAhead || (isTable && needsEnds))) return
+        // Several tasks write the topic of a table that has feeders, so older rows can follow a later one.
+        const isForAll = isTable && isAhead
         const through = neededFor(other).filter((each) => readers.get(each) === subtopology)
         // Otherwise the task would wait for itself.
-        if (!through.some((each) => staying.has(each))) waits.push({ topic, other, isForAll, through })
+        if (!through.some((each) => staying.has(each))) waits.push({ topic, other, isForAll, isTable, through })
       }
       for (const one of first)
         for (const other of second) {
-          // Several tasks write the topic of such a table, so older rows can follow a later one.
           add(one, other, isLookup)
           if (!isSecondFirst) add(other, one, false)
         }

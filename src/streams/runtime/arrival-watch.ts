@@ -19,26 +19,34 @@ export class ArrivalWatch {
   readonly #arrivals: Arrivals
   /** The topics whose last mark is too young for another. */
   readonly #resting = new Set<string>()
+  /** The topics with rows that a stream looks up. */
+  readonly #tables: ReadonlySet<string>
   #warnsAtMs = 0
   #isClosed = false
 
   constructor(
-    private readonly parts: Pick<SlotParts, "env" | "plan" | "topics">,
+    private readonly parts: Pick<SlotParts, "env" | "plan" | "topics" | "settings">,
     admin: Admin,
-    isReadCommitted: boolean,
+    private readonly isReadCommitted: boolean,
     private readonly events: WatchEvents,
   ) {
-    const { env, plan, topics } = parts
-    this.order = inputOrderOf(plan)
+    const { env, plan, topics, settings } = parts
+    this.order = inputOrderOf(plan, settings.maxTaskIdleMs >= 0)
     const waits = [...this.order.tasks.values()].flatMap((each) => each.waits)
+    this.#tables = new Set(waits.flatMap(({ other, isTable }) => (isTable ? other : [])))
     this.#arrivals = new Arrivals(env, admin, {
       own: { applicationId: plan.applicationId, feeders: this.order.feeders },
       writers: plan.writers,
-      isReadCommitted,
       partitionCount: (topic) => topics.partitionCount(topic),
       // Other topics only delay the removal of old versions.
       say: (line, awaited) => waits.some(({ other }) => other === awaited) && env.log.log("warn", line),
     })
+  }
+
+  /** A task waits for the commits of other tasks. */
+  get readsCommits(): boolean {
+    const { tasks, feeders } = this.order
+    return tasks.values().some(({ awaited }) => awaited.some((topic) => feeders.has(topic)))
   }
 
   /** Marks these inputs of a task if they need it, together with the same topics of the other tasks. */
@@ -65,7 +73,7 @@ export class ArrivalWatch {
     })
     while (!this.#isClosed)
       try {
-        const ends = await this.#arrivals.endsOf(topic)
+        const ends = await this.#arrivals.endsOf(topic, this.isReadCommitted && !this.#tables.has(topic))
         // A task lacks the partition of a topic that has fewer of them than its other topics.
         for (const { mark, partition } of marks) mark.offset = ends[partition] ?? -1n
         return void this.events.advanced()
@@ -80,7 +88,7 @@ export class ArrivalWatch {
     const { clock, log } = this.parts.env
     if (this.#isClosed || clock.monotonicMs() < this.#warnsAtMs) return
     this.#warnsAtMs = clock.monotonicMs() + warningPauseMs
-    log.log("warn", "joins wait until the progress of other tasks can be read", { error: thrownText(error) })
+    log.log("warn", "joins wait until the ends of their tables and the progress of other tasks can be read", { error: thrownText(error) })
   }
 
   close(): void {

@@ -28,7 +28,6 @@ export interface ArrivalOptions {
   readonly writers: ReadonlyMap<string, Writer>
   /** How long a writer may be without members. */
   readonly absenceMsMax?: number
-  readonly isReadCommitted: boolean
   /** Undefined: the brokers are asked. */
   partitionCount(topic: string): number | undefined
   /** `awaited`: the topic whose ends were asked for. */
@@ -60,20 +59,23 @@ export class Arrivals {
     this.#pauses = new Pauses(env.timers)
   }
 
-  /** Returns the offset of each partition before which these records are. Errors: ClientError. */
-  async endsOf(topic: string, later: readonly string[] = []): Promise<bigint[]> {
-    const { own, writers, isReadCommitted } = this.options
+  /**
+   * Returns the offset of each partition before which these records are. `isStable`: a source ends before its first
+   * open transaction, although acknowledged records can follow that. Errors: ClientError.
+   */
+  async endsOf(topic: string, isStable: boolean, later: readonly string[] = []): Promise<bigint[]> {
+    const { own, writers } = this.options
     const path = [...later, topic]
     // An application can read its own results, and those never end.
     const feeders = own?.feeders.get(topic)?.filter((each) => !path.includes(each)) ?? []
     const found = writers.get(topic)
     const writer = later.includes(topic) || found?.applicationId === own?.applicationId ? undefined : found
     await Promise.all([
-      ...feeders.map(async (each) => this.#committed(own!.applicationId, each, await this.endsOf(each, path))),
-      writer && this.#written(topic, writer, path),
+      ...feeders.map(async (each) => this.#committed(own!.applicationId, each, await this.endsOf(each, isStable, path))),
+      writer && this.#written(topic, writer, isStable, path),
     ])
     // The committed records of one task can follow the open transaction of another.
-    return this.#ends(topic, isReadCommitted && feeders.length === 0 && writer === undefined)
+    return this.#ends(topic, isStable && feeders.length === 0 && writer === undefined)
   }
 
   async #partitionCount(topic: string): Promise<number> {
@@ -118,7 +120,7 @@ export class Arrivals {
   }
 
   /** Waits for another application. The order of its repartition topics is unknown, so each needs a round over all. */
-  async #written(topic: string, writer: Writer, path: readonly string[]): Promise<void> {
+  async #written(topic: string, writer: Writer, isStable: boolean, path: readonly string[]): Promise<void> {
     const { applicationId, sourceTopics } = writer
     const other = this.#others.get(applicationId) ?? {}
     this.#others.set(applicationId, other)
@@ -127,7 +129,7 @@ export class Arrivals {
       Promise.all(topics.map(async (each) => this.#committed(applicationId, each, await endsOf(each), waits)))
     try {
       if (other.isHidden) return
-      await round(sourceTopics, (each) => this.endsOf(each, path))
+      await round(sourceTopics, (each) => this.endsOf(each, isStable, path))
       const inner = other.repartitionTopics ?? (await this.#repartitionTopicsOf(applicationId, other))
       for (const _ of inner) await round(inner, (each) => this.#ends(each, false))
     } catch (error) {

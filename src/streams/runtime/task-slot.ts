@@ -240,11 +240,13 @@ export class TaskSlot implements LocalTask {
   turn(task: RunningTask): number {
     let hasRead = false
     let hasRecords = false
+    let hasHiddenInput = false
     for (const [topic, input] of this.#inputs) {
       if (input.position.hasNext && task.buffered(topic) < turnRecords) {
         task.add(topic, decode(input.position))
         hasRead = true
       }
+      hasHiddenInput ||= input.position.offset < input.position.highWatermark
       if (task.buffered(topic) === 0) continue
       hasRecords = true
       input.idleSinceMs = undefined
@@ -253,11 +255,12 @@ export class TaskSlot implements LocalTask {
     if (hasRead) this.parts.fetcher.stir()
     const hasMoved = this.#report(task)
     this.isWaiting = false
-    const count = task.process(turnRecords, (topic) => {
+    const waitsFor = (topic: string): boolean => {
       const waits = this.#waitsFor(topic, hasRecords)
       this.isWaiting ||= waits && hasRecords
       return waits
-    })
+    }
+    const count = task.process(turnRecords, waitsFor, hasHiddenInput)
     if (task.waits !== undefined) this.parts.arrivals.stir(task.waits.inputs)
     return Math.max(count, hasRead || hasMoved ? 1 : 0)
   }

@@ -204,18 +204,18 @@ export class StreamThread {
     const { cluster } = this.#client
     const { index } = this.options
     const isReadCommitted = settings.isolationLevel !== "read_uncommitted"
-    const arrivals: ArrivalWatch = new ArrivalWatch({ env, plan, topics }, this.#admin, isReadCommitted, {
+    const arrivals: ArrivalWatch = new ArrivalWatch({ env, plan, topics, settings }, this.#admin, isReadCommitted, {
       tasks: () => tasks.all,
       advanced: () => loop.stir(),
       failed: this.#fail,
     })
-    const upstream: UpstreamWatch = new UpstreamWatch({ env, plan, topics, arrivals }, this.#admin, isReadCommitted, {
+    const upstream: UpstreamWatch = new UpstreamWatch({ env, plan, topics, arrivals }, this.#admin, {
       tasks: () => tasks.all,
       advanced: () => loop.woken(),
       failed: this.#fail,
     })
     // Windows and joins behind a repartition topic wait for a commit of the tasks before it.
-    const atLeastOnceMs = upstream.flow.feeders.size + arrivals.order.tasks.size > 0 ? 1_000 : 30_000
+    const atLeastOnceMs = upstream.flow.feeders.size > 0 || arrivals.readsCommits ? 1_000 : 30_000
     const commitIntervalMs = settings.commitIntervalMs ?? (isTransactional ? 100 : atLeastOnceMs)
     const transactionalId = isTransactional ? `${settings.applicationId}-${process.id}-${index}` : undefined
     const sinks = plan.subtopologies.flatMap((each) => [...each.sinkTopics, ...each.repartitionSinkTopics])

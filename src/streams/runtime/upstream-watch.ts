@@ -71,7 +71,6 @@ export class UpstreamWatch {
   constructor(
     private readonly parts: Pick<SlotParts, "env" | "plan" | "topics" | "arrivals">,
     private readonly admin: Admin,
-    private readonly isReadCommitted: boolean,
     private readonly events: WatchEvents,
   ) {}
 
@@ -160,10 +159,11 @@ export class UpstreamWatch {
       for (const { lag, keepsUp, time } of this.#states.get(topic) ?? [])
         if (lag > lagMax && !keepsUp) times.set(topic, Math.min(time, times.get(topic) ?? idle))
     }
+    const { tasks, feeders } = this.parts.arrivals.order
     for (const subtopology of this.parts.plan.subtopologies) {
       const { sourceTopics, repartitionSourceTopics } = subtopology
       // Such a join can wait for a source, which therefore must not pause for the backlog of the join.
-      if (this.parts.arrivals.order.tasks.get(subtopology)?.waits.some(({ isForAll }) => !isForAll)) continue
+      if (tasks.get(subtopology)?.waits.some(({ isForAll, other }) => !isForAll && feeders.has(other))) continue
       for (const topic of sourceTopics) add(topic, 0)
       // A task with a source can pause. If it paused for its own backlog, it would never continue.
       if (sourceTopics.length === 0) for (const { name } of repartitionSourceTopics) add(name, strideRecords)
@@ -174,13 +174,9 @@ export class UpstreamWatch {
   async #read({ feeders, peers }: TimeFlow): Promise<States> {
     const offsets = await this.admin.listGroupOffsets(this.parts.plan.applicationId, requests)
     const commits = new Map(offsets.map((each) => [`${each.topic} ${each.partition}`, each]))
-    // In a repartition topic, committed records can follow the open transaction of another task.
-    const ends = await Promise.all([
-      this.#ends([...feeders.keys()], false),
-      this.#ends([...peers.keys()], this.isReadCommitted),
-    ])
+    const ends = await this.#ends([...feeders.keys(), ...peers.keys()])
     const states = new Map<string, PartitionState[]>([...feeders.keys(), ...peers.keys()].map((topic) => [topic, []]))
-    for (const result of ends.flat()) {
+    for (const result of ends) {
       const { topic, partition } = result
       if (result.error !== undefined) this.#warn(result.error)
       const end = result.error === undefined ? result.offset : undefined
@@ -199,7 +195,8 @@ export class UpstreamWatch {
     return states
   }
 
-  #ends(topics: readonly string[], isReadCommitted: boolean): ReturnType<Admin["listOffsets"]> {
+  /** The high watermarks, because acknowledged records can follow an open transaction. */
+  #ends(topics: readonly string[]): ReturnType<Admin["listOffsets"]> {
     const partitions = topics.flatMap((topic) =>
       Array.from({ length: this.parts.topics.partitionCount(topic) ?? 0 }, (_, partition) => ({
         topic,
@@ -207,7 +204,7 @@ export class UpstreamWatch {
         at: "latest" as const,
       })),
     )
-    return this.admin.listOffsets(partitions, { ...requests, readCommitted: isReadCommitted })
+    return this.admin.listOffsets(partitions, requests)
   }
 
   close(): void {

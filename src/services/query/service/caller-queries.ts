@@ -6,7 +6,7 @@ import { ClientError } from "../../../client/errors.js"
 import { pause } from "../../../core/env/waiting.js"
 import { anonymous, userPrincipal } from "../../../core/security/identity.js"
 import type { Definition } from "../../../streams/sql/definitions.js"
-import type { FrozenQuery, PlannedQuery, QueryStatus, RunningQueries, SeenTopic } from "../contract.js"
+import type { FrozenQuery, PlannedQuery, QueryStatus, RunningQueries, SeenTopic, TableReading } from "../contract.js"
 import { closesCycle, cycleReason } from "../cycles.js"
 import type { StoredQuery } from "./options.js"
 import { denied, type Need, needsOf, principalOf, requireOfCaller, seenTopics } from "./rights.js"
@@ -132,8 +132,7 @@ export class CallerQueries implements RunningQueries {
   async read(
     table: Definition,
     keys: readonly Buffer[] | undefined,
-    signal: AbortSignal,
-    say: (line: string) => void,
+    { signal, say, passTransactions }: TableReading,
     seen?: SeenTopic,
   ): Promise<AsyncIterable<readonly ConsumerRecord[]> | undefined> {
     const { running, tables } = this.service
@@ -152,7 +151,7 @@ export class CallerQueries implements RunningQueries {
         `note: the rows of ${table.name} may be old: a query that writes its sources has failed, is behind or is not in the service`,
       )
     if (query.result.window !== table.window) return undefined
-    const reader = await tables.read(topic, table.window)
+    const reader = await tables.read(topic, table.window, passTransactions)
     if (reader === undefined)
       say(`note: ${table.name} does not fit into the memory for tables, so its whole topic is read`)
     return reader && this.#pages(reader(keys), signal)

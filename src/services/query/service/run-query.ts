@@ -104,7 +104,7 @@ function errorPolicy(
 /** The service starts a stored query again after each failure, so a join waits for it as long as it is stored. */
 async function isStored(own: QuerySession, applicationId: string, signal: AbortSignal): Promise<boolean> {
   const matches = new Map<string, boolean>()
-  for await (const { records } of mergedRecords(own, new Map([[queriesTopic, { kind: "earliest" }]]), false, signal))
+  for await (const { records } of mergedRecords(own, new Map([[queriesTopic, { kind: "earliest" }]]), "all", signal))
     for (const { key, value } of records)
       matches.set(String(key), value?.includes(`"applicationId":"${applicationId}"`) ?? false)
   return [...matches.values()].includes(true)

@@ -1,12 +1,15 @@
 /** Keeps the copies of the tables that pull queries read, within one limit of memory. */
 import { ClientError } from "../../../client/errors.js"
 import type { Lookup } from "../../../client/cluster/lookup.js"
+import { pause } from "../../../core/env/waiting.js"
 import type { Definition } from "../../../streams/sql/definitions.js"
 import { type CopiedTopic, type CopyReader, TopicCopy } from "./topic-copy.js"
 
 const unusedMsMax = 3_600_000
 /** A table that was too large is not copied again for this time. */
 const refusedMs = 600_000
+/** Pull queries share their looks for the next commit of a writer. For a longer wait, each needs its own consumer. */
+const commitWaitMs = { step: 10, max: 1_000 }
 
 interface Table {
   readonly copy: TopicCopy
@@ -25,16 +28,33 @@ export class Tables {
   readonly #isTooLarge = (): boolean =>
     [...this.#byTopic.values()].reduce((sum, { copy }) => sum + copy.bytes, 0) > this.bytesMax
 
-  /** Undefined: the table does not fit. Errors: ClientError. */
-  read(topic: CopiedTopic, window: Definition["window"]): Promise<CopyReader | undefined> {
+  /** Has each row that was acknowledged before the call. Undefined: the table does not fit. Errors: ClientError. */
+  async read(
+    topic: CopiedTopic,
+    window: Definition["window"],
+    passTransactions: () => Promise<void>,
+  ): Promise<CopyReader | undefined> {
+    const { clock, timers } = this.lookup.env
     if (!this.#byTopic.get(topic.name)?.copy.isOf(topic)) {
       const windowBytes = window === undefined ? 0 : window === "session" ? 16 : 8
       const copy = new TopicCopy(this.lookup, topic, windowBytes, this.#isTooLarge)
       this.#byTopic.set(topic.name, { copy, usedMs: 0, refusedUntilMs: Number.NEGATIVE_INFINITY })
     }
     const table = this.#byTopic.get(topic.name)!
-    table.usedMs = this.lookup.env.clock.monotonicMs()
-    return this.#update(table)
+    table.usedMs = clock.monotonicMs()
+    let reader = await this.#update(table)
+    // The ends stay fixed, because a busy writer always has an open transaction.
+    const ends = table.copy.highWatermarks
+    const lastLookMs = clock.monotonicMs() + commitWaitMs.max
+    while (reader !== undefined && !table.copy.hasReached(ends)) {
+      if (clock.monotonicMs() >= lastLookMs) {
+        await passTransactions()
+        return this.#update(table)
+      }
+      await pause(timers, commitWaitMs.step)
+      reader = await this.#update(table)
+    }
+    return reader
   }
 
   async #update(table: Table): Promise<CopyReader | undefined> {

@@ -58,6 +58,8 @@ function recordOf(topic: string, id: Binary, entry: Binary): ConsumerRecord {
 export type CopyReader = (keys?: readonly Buffer[]) => Iterable<ConsumerRecord>
 
 export class TopicCopy {
+  /** At the last update. The copy ends before them if a transaction was open. */
+  highWatermarks: readonly number[] = []
   #store = new MemoryStore()
   #positions: { offset: number; epoch: number; start: number }[] = []
   #readMs = 0
@@ -80,7 +82,11 @@ export class TopicCopy {
     return topicId === this.topic.topicId && partitions === this.topic.partitions
   }
 
-  /** Reads all that was committed before the call. Errors: ClientError, with STATE_TOO_LARGE beyond the limit. */
+  hasReached(ends: readonly number[]): boolean {
+    return ends.every((end, partition) => end <= (this.#positions[partition]?.offset ?? 0))
+  }
+
+  /** Reads up to the first open transactions. Errors: ClientError, with STATE_TOO_LARGE beyond the limit. */
   update(): Promise<CopyReader> {
     // An update in progress may have asked for the ends too early. All later calls share the next one.
     if (this.#next !== undefined) return this.#next
@@ -122,10 +128,12 @@ export class TopicCopy {
     const { name, topicId, partitions } = this.topic
     // The lookup may still have the id of an earlier topic with this name.
     if ((await lookup.find(name)).topicId !== topicId) lookup.cluster.forget(name)
-    const [starts, ends] = await Promise.all([
+    const [starts, ends, highWatermarks] = await Promise.all([
       offsetsOf(lookup, name, partitions, earliestTimestamp),
       offsetsOf(lookup, name, partitions, latestTimestamp, "read_committed"),
+      offsetsOf(lookup, name, partitions, latestTimestamp),
     ])
+    this.highWatermarks = highWatermarks
     if (this.#positions.length === 0) this.#positions = starts.map((start) => ({ offset: start, epoch: -1, start }))
     if (this.#positions.some(({ start }, partition) => start < starts[partition]!)) await this.#purge(starts)
     for (const [partition, position] of this.#positions.entries()) {
