@@ -248,6 +248,11 @@ export class Cluster {
     return !this.#brokers.has(nodeId)
   }
 
+  /** By the last metadata. Undefined: there was none yet. */
+  get clusterId(): string | null | undefined {
+    return this.#clusterId
+  }
+
   /** The metadata has always had only one broker, so no other one can take over its work. */
   get hasOneBroker(): boolean {
     return this.#views > 0 && !this.#hasSeveralBrokers
