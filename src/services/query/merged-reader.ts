@@ -23,7 +23,10 @@ export interface Batch {
 export type Extent = "all" | "sample" | "follow" | "followInOrder"
 
 interface Queue extends LocatedPartition {
+  offset: bigint
   end: bigint
+  /** Of the topic that these offsets belong to. */
+  topicId: string
   /** The next one is last. */
   records: ConsumerRecord[]
   /** In the order of `records`. */
@@ -61,12 +64,13 @@ async function queuesOf(admin: Admin, topic: string, from: Position, extent: Ext
   if (described!.error !== undefined) throw described!.error
   const partitions = described!.partitions.map((_, partition) => ({ topic, partition })).slice(known)
   if (partitions.length === 0) return []
+  const { topicId } = described!
   const isEndStable = extent === "sample" || extent === "follow"
   // The records of an open transaction do not exist yet, so "latest" is before them.
   const isStartStable = isEndStable || from.kind === "latest"
   const located = await locate(admin, partitions, from, isStartStable)
   const ends = isStartStable === isEndStable ? located : await locate(admin, partitions, from)
-  return located.map((each, index) => ({ ...each, end: ends[index]!.end, records: [], times: [] }))
+  return located.map((each, index) => ({ ...each, end: ends[index]!.end, topicId, records: [], times: [] }))
 }
 
 /** A partition without a leader keeps its end, so that it delays the others only briefly. */
@@ -108,6 +112,9 @@ export async function* mergedRecords(
     const partitions = queues.map(({ topic, partition }) => ({ topic, partition }))
     const options = { partitions, from: "earliest", isolationLevel: "read_committed" } as const
     const opened = client.consumer(extent === "all" ? { ...options, until: "latest" } : options)
+    // The topic can be created again before the consumer has seen it.
+    const { clusterId } = client.cluster
+    for (const [topic, [first]] of byTopic) opened.lives.continues(topic, { topicId: first?.topicId, clusterId })
     for (const [index, { topic, partition }] of queues.entries()) opened.seek(topic, partition, offsets[index]!)
     for (const { topic, partition } of paused) opened.pause(topic, partition)
     return opened
@@ -136,6 +143,12 @@ export async function* mergedRecords(
   }
   try {
     while (!signal.aborted) {
+      for (const [topic, own] of byTopic) {
+        const { topicId } = consumer.lives.of(topic)
+        // The consumer continues at the start of a topic that was created again.
+        if (topicId !== undefined && topicId !== own[0]?.topicId)
+          for (const queue of own) Object.assign(queue, { topicId, offset: 0n, end: 0n })
+      }
       if (added.length > 0) {
         const positions = new Map(queues.map((queue) => [queue, positionOf(queue)]))
         for (const queue of added.splice(0)) byTopic.get(queue.topic)!.push(queue)

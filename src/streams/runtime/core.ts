@@ -209,8 +209,9 @@ export class StreamsCore implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the first assignment is running or being restored. A later failure is logged and sets `state` and
-   * `error`. Errors: StreamsError; ConfigError; ConnectionError; AuthenticationError; BrokerError; ClosedError.
+   * Resolves when the first assignment is running or being restored, and no later record can be skipped. A later
+   * failure is logged and sets `state` and `error`. Errors: StreamsError; ConfigError; ConnectionError;
+   * AuthenticationError; BrokerError; ClosedError.
    */
   async start(): Promise<void> {
     if (this.#isEnding && this.#failure === undefined) throw new ClosedError("the application")

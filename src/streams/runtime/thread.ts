@@ -32,6 +32,7 @@ import { handleRefusal } from "./refused-records.js"
 import { Remains } from "./remains.js"
 import { ResultTopics } from "./result-topics.js"
 import { Retries } from "./retries.js"
+import { StoredStarts } from "./stored-starts.js"
 import { TaskLoop } from "./task-loop.js"
 import { TaskSet } from "./task-set.js"
 import type { SlotParts } from "./task-slot.js"
@@ -97,6 +98,9 @@ export class StreamThread {
   readonly #trimming: Trimming
   readonly #globalRetries: Retries
   readonly #startRetries: Retries
+  readonly #starts: StoredStarts
+  /** Only in the first thread, which waits for the tasks of all. */
+  #awaitsStarts = false
   #hasFailed = false
   #isClosed = false
 
@@ -125,10 +129,11 @@ export class StreamThread {
       (this.tasks?.all ?? []).flatMap(({ task }) => task?.inWork ?? []),
     )
     this.topics = new Topics(this.env, this.#client.cluster, this.#admin, plan, settings)
+    this.#starts = new StoredStarts(this.env, this.#admin, this.topics, plan, settings)
   }
 
   get state(): Extract<StreamsState, "starting" | "restoring" | "running" | "rebalancing"> {
-    return this.tasks?.state ?? "starting"
+    return this.#awaitsStarts ? "starting" : (this.tasks?.state ?? "starting")
   }
 
   /** Why no broker can be used. Undefined: at least one can. */
@@ -174,6 +179,7 @@ export class StreamThread {
     }
     await settle().catch((error: unknown) => this.#startRetries.untilRegistryAnswers(error, settle))
     if (features.protocol === "streams") await this.topics.createChangelogs(() => run.hasMembers())
+    this.#awaitsStarts = options.index === 0 && !(await this.#starts.areComplete())
     if (this.#isClosed) return
     this.features = features
     const local = await openLocalState(env, cluster, plan, {
@@ -191,6 +197,9 @@ export class StreamThread {
     this.#housekeeping = env.timers.after(housekeepingMs, () => this.#keepHouse(parts, tasks))
     if (plan.subtopologies.length === 0) tasks.assign([])
     else parts.group.join(features.protocol).catch(this.#fail)
+    if (!this.#awaitsStarts || !(await this.#starts.completed())) return
+    this.#awaitsStarts = false
+    this.events.changed()
   }
 
   #assemble(
@@ -359,6 +368,7 @@ export class StreamThread {
       if (expired.length > 0) await within(env.timers, lastTrimMs, this.#trimming.trim([], expired))
     }
     this.#isClosed = true
+    this.#starts.close()
     this.#trimming.close()
     this.#housekeeping?.cancel()
     this.stuck.end()

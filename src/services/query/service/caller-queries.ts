@@ -77,8 +77,16 @@ export class CallerQueries implements RunningQueries {
   async #started(id: string): Promise<void> {
     const { clock, timers } = this.cluster.env
     const endMs = clock.monotonicMs() + startWaitMs.max
-    while (this.service.running.get(id)?.status.state === "STARTING" && clock.monotonicMs() < endMs)
+    for (;;) {
+      const { state, error } = this.service.running.get(id)?.status ?? { state: "STARTING" }
+      if (state === "RUNNING") return
+      if (state === "ERROR" || clock.monotonicMs() >= endMs) {
+        const problem = error === undefined ? `has not started within ${startWaitMs.max} ms` : `has failed: ${error}`
+        const advice = "It can skip what is sent before SHOW QUERIES has it as RUNNING"
+        throw new ClientError("QUERY_NOT_STARTED", `the query ${id} is stored, but ${problem}. ${advice}`, false)
+      }
       await pause(timers, startWaitMs.step)
+    }
   }
 
   /** The id of an application comes from definitions that users write. It must not open the state of another user. */
