@@ -15,8 +15,9 @@ export interface Failure {
   /**
    * "decode": key or value cannot be read. "timestamp": the time of the record is negative or too far in the future.
    * "process": a function has thrown or has not returned in time. "produce": a result cannot be encoded or stored.
+   * "late": a window, a join or a versioned table drops the record. Only "deadLetter" has an effect then.
    */
-  readonly kind: "decode" | "timestamp" | "process" | "produce"
+  readonly kind: "decode" | "timestamp" | "process" | "produce" | "late"
   readonly operator: string
   /**
    * The record of the source topic. Undefined for the work of a timer. Without key and value behind a buffer or a
@@ -50,7 +51,10 @@ const verbs = {
   timestamp: "refuses the time of",
   process: "has failed for",
   produce: "cannot write the result of",
+  late: "drops",
 } as const
+
+export const lateText = "its time is too old. A longer `grace` of the window, or a longer `versioned`, accepts it"
 
 export const recordText = (record: ConsumerRecord | undefined): string =>
   record === undefined

@@ -110,7 +110,7 @@ export class Run {
   get onError(): (failure: Failure) => ErrorDecision {
     const isSkipping = this.#isSkipping
     return (failure) => {
-      if (!isSkipping || failure.kind === "produce") return "stop"
+      if (!isSkipping || failure.kind === "produce" || failure.kind === "late") return "stop"
       this.skipped++
       if (this.skipped <= reportedFailuresMax) this.session.say(`skipped ${reasonText(failure)}`)
       return "skip"

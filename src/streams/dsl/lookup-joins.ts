@@ -82,7 +82,11 @@ export function joinWithTable(
           keys: keys.binary,
           values: values.binary,
         }
-  const join = { keyOf: (_value: unknown, key: unknown) => key, joiner: synchronous(name, joiner), isLeft, grace }
+  const versioned = isCurrent ? undefined : view.stores.find(({ kind }) => kind === "versioned")
+  const join: TableJoin = {
+    ...{ keyOf: (_value, key) => key, joiner: synchronous(name, joiner), isLeft, grace },
+    versions: versioned as TableJoin["versions"],
+  }
   copartition(name, [stream, table])
   const node = graph.add({
     name,

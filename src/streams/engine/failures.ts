@@ -25,6 +25,15 @@ export function decide(policy: ErrorPolicy, failure: Failure, atStop?: AtStop): 
   throw stoppedBy(failure)
 }
 
+/** A late record never stops the application, also if the policy throws. */
+export function wantsLetter(policy: ErrorPolicy, late: Failure): boolean {
+  try {
+    return (typeof policy === "function" ? policy(late) : policy) === "deadLetter"
+  } catch {
+    return false
+  }
+}
+
 /** The source record with the headers of Kafka Streams. Errors: StreamsError if there is no topic. */
 export function deadLetter(topic: string | undefined, failure: Failure, wallMs: number): OutputRecord {
   const { record, error, operator } = failure

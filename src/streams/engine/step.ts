@@ -1,8 +1,9 @@
 /** One operator in one task: passes records on, and gives the operator its stores, times and timers. */
 import type { ConsumerRecord, Header } from "../../client/record.js"
-import type { Failure } from "../errors.js"
+import { type Failure, lateText } from "../errors.js"
 import type { GraphNode } from "../plan/graph.js"
 import type { DropReason, OperatorCounts } from "./counts.js"
+import { deadLetter, wantsLetter } from "./failures.js"
 import { RefusedChange } from "./refusals.js"
 import type { TaskContext } from "./task-context.js"
 
@@ -80,6 +81,20 @@ export class Step {
   /** The operator does not use the record in work. */
   drop(reason: DropReason): void {
     this.counts.drop(reason, { operator: this.node.name, record: this.task.record })
+  }
+
+  /** The record in work is too old for this number of its windows, or for the operator. */
+  late(windows = 1): void {
+    const { task, counts } = this
+    const { record, options } = task
+    const { onError, deadLetterTopic } = options
+    for (let more = 1; more < windows; more++) counts.drop("late")
+    if (record === undefined || deadLetterTopic === undefined || onError === "stop" || onError === "skip")
+      return this.drop("late")
+    const failure: Failure = { kind: "late", operator: this.node.name, record, error: new Error(lateText) }
+    if (!wantsLetter(onError, failure)) return this.drop("late")
+    task.host.send(deadLetter(deadLetterTopic, failure, task.host.wallMs()))
+    counts.drop("late", failure)
   }
 
   /** Returns if the application continues without the record in work. */

@@ -1,7 +1,7 @@
 /** Counts the records of an operator, and warns about those that it drops. */
 import type { Env } from "../../core/env/env.js"
 import { type DropCause, type DropReason, OperatorCounts } from "../engine/counts.js"
-import { failureText, recordText } from "../errors.js"
+import { failureText, lateText, recordText } from "../errors.js"
 
 /** An operator writes at most one warning per reason in this time. */
 export const warningIntervalMs = 10_000
@@ -11,7 +11,7 @@ const warningCharactersMax = 1_000
 /** Other records without an error are dropped on purpose. */
 const remedies: Partial<Record<DropReason, string>> = {
   "null key": "it has no key. Produce it with one, or use selectKey or groupBy",
-  late: "its time is too old. A longer `grace` of the window, or a longer `versioned`, accepts it",
+  late: lateText,
   "negative timestamp": "the option `timestamp` has returned a negative time",
 }
 
@@ -28,7 +28,7 @@ export class WarningCounts extends OperatorCounts {
     const nowMs = this.env.clock.monotonicMs()
     if (nowMs - (this.#warnedMs.get(reason) ?? Number.NEGATIVE_INFINITY) < warningIntervalMs) return
     this.#warnedMs.set(reason, nowMs)
-    const outcome = reason === "dead letter" ? "becomes a dead letter" : "is skipped"
+    const outcome = reason === "skipped after an error" ? "is skipped" : "becomes a dead letter"
     const message =
       "error" in cause
         ? `a record ${outcome}: ${failureText(cause)}`

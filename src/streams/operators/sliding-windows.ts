@@ -15,12 +15,13 @@ import { type WindowClosing, windowedProcessors } from "./window-time.js"
 
 /** The changes that one record makes. */
 class SlidingUpdate {
+  /** The windows that have refused the record. */
+  closed = 0
   readonly #store: Windows
   readonly #key: Binary
   readonly #starts = new Set<number>()
 
   constructor(
-    private readonly step: Step,
     private readonly writer: TableWriter<Windows>,
     private readonly sizeMs: number,
     private readonly record: Message,
@@ -43,7 +44,7 @@ class SlidingUpdate {
 
   /** `base`: the row with the other records of the window. It is that of a neighbour if the window is new. */
   #addTo(start: number, base: Binary | undefined, isNew: boolean): void {
-    if (start + this.sizeMs < this.closeTime || start < this.#store.keptFrom) return void this.step.drop("late")
+    if (start + this.sizeMs < this.closeTime || start < this.#store.keptFrom) return void this.closed++
     const { timestamp } = this.record
     const value = this.add(base === undefined ? null : this.#store.values.decode(rowValue(base)))
     this.#write(start, isNew ? undefined : base, value, isNew ? timestamp : Math.max(timestamp, rowTime(base!)))
@@ -111,11 +112,12 @@ export function aggregateSlidingWindows(
   aggregation: Aggregation,
 ): Processor[] {
   const processors = windowedProcessors(step, writer.store, closing, aggregation, (record, add, closeTime) => {
-    if (record.timestamp + sizeMs < closeTime) return step.drop("late")
+    if (record.timestamp + sizeMs < closeTime) return step.late()
     const addRecord = (aggregate: unknown): unknown => added(aggregation, add, aggregate, record.value, record.key)
-    const update = new SlidingUpdate(step, writer, sizeMs, record, closeTime, addRecord)
+    const update = new SlidingUpdate(writer, sizeMs, record, closeTime, addRecord)
     if (record.timestamp < sizeMs) update.applyEarly()
     else update.apply()
+    if (update.closed > 0) step.late(update.closed)
   })
   return processors.map((process) => (record) => (record.value === null ? step.drop("null value") : process(record)))
 }

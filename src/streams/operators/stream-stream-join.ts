@@ -105,7 +105,12 @@ export function joinStreams(step: Step, { left, right, graceMs, held: heldSpec, 
         const joined = join(isLeft, value, other.values.decode(rowValue(partner.row)), key)
         step.forward(message(key, joined, Math.max(timestamp, partner.time), headers))
       }
-      if (isMatched || !side.isKept) return
+      if (isMatched) return
+      if (!side.isKept) {
+        // Later partners cannot find the record, or the earlier ones have expired.
+        if (timestamp < own.keptFrom || timestamp + side.aheadMs < other.keptFrom) step.late()
+        return
+      }
       if (timestamp + side.aheadMs + graceMs < time.value)
         return step.forward(message(key, join(isLeft, value, null, key), timestamp, headers))
       const id = int64(timestamp) + sideByte(isLeft) + keyBytes

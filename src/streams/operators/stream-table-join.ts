@@ -6,6 +6,7 @@ import type { StoreSpec } from "../plan/graph.js"
 import { decodeHeld, encodeHeld, withSource } from "../stores/held-record.js"
 import type { RawStore } from "../stores/key-value-store.js"
 import type { Row } from "../stores/logged-store.js"
+import type { VersionedValues } from "../stores/versioned-store.js"
 import type { Joiner, Mapper } from "./functions.js"
 
 /** Returns the current row of a table, or for a versioned table the row that was valid at `asOf`. */
@@ -15,6 +16,8 @@ export interface TableJoin {
   readonly keyOf: Mapper
   readonly joiner: Joiner
   readonly isLeft: boolean
+  /** The store from which the lookup takes versions. */
+  readonly versions?: StoreSpec<VersionedValues> | undefined
   readonly grace?:
     | {
         readonly ms: number
@@ -25,11 +28,12 @@ export interface TableJoin {
     | undefined
 }
 
-export function joinTable(step: Step, lookup: Lookup, { keyOf, joiner, isLeft, grace }: TableJoin): Processor {
+export function joinTable(step: Step, lookup: Lookup, { keyOf, joiner, isLeft, versions, grace }: TableJoin): Processor {
   const join = ({ key, value, timestamp, headers }: Message, tableKey: unknown): void => {
     const row = tableKey === null ? undefined : lookup(tableKey, timestamp)
     if (row !== undefined || isLeft)
       step.forward(message(key, joiner(value, row?.value ?? null, key), timestamp, headers))
+    else if (versions !== undefined && step.task.store(versions).hasForgotten(tableKey, timestamp)) step.late()
   }
   const delayed = grace && delay(step, grace, (record) => join(record, record.key))
   return (record) => {

@@ -107,7 +107,7 @@ export class TableWriter<Store extends LoggedStore = LoggedStore> {
   ): void {
     const { store, step } = this
     const written = store.write(id, encoded, timestamp)
-    if (written === "refused") return void step.drop("late")
+    if (written === "refused") return void step.late()
     if (this.#cache !== undefined) this.#hold(this.#cache, cause, id, before, encoded, timestamp)
     else store.log(id, encoded, encoded === null || this.#logsRecordTime ? cause.timestamp : timestamp)
     if (this.#sendsAtFlush || this.output.isSilent) return

@@ -21,10 +21,11 @@ export function aggregateTimeWindows(
     const keyBytes = store.keys.encode(key)
     const first =
       sizeMs === endOfTime ? 0 : Math.floor(Math.max(0, timestamp - sizeMs + advanceMs) / advanceMs) * advanceMs
+    let closed = 0
     for (let start = first; start <= timestamp; start += advanceMs) {
       const end = start + sizeMs
       if (end <= closeTime || start < store.keptFrom) {
-        step.drop("late")
+        closed++
         continue
       }
       const id = store.idIn(keyBytes, start)
@@ -39,5 +40,6 @@ export function aggregateTimeWindows(
       const time = row === undefined ? timestamp : Math.max(timestamp, rowTime(row))
       writer.update(record, { key, start, end }, id, row, aggregate, time)
     }
+    if (closed > 0) step.late(closed)
   })
 }

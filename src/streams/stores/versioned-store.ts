@@ -116,6 +116,11 @@ export class VersionedValues extends KeyValues {
     return start > time ? this.row(key, start) : undefined
   }
 
+  /** The row that the key had at this time may have been removed. */
+  hasForgotten(key: unknown, time: number): boolean {
+    return this.#isBeforeHistory(time) && this.row(key, time) === undefined
+  }
+
   /** A version before the history is needed only while no later one is before the history too. */
   override expire(): void {
     const { bytes } = this.access

@@ -92,7 +92,7 @@ function errorPolicy(
     if (onError === "stop" || mustBeRepeated(failure)) return "stop"
     // The stream application logs its dead letters.
     if (writesLetters && !(record && hasFailedBefore(record))) return "deadLetter"
-    if (onError !== "skip") return "stop"
+    if (onError !== "skip" || failure.kind === "late") return "stop"
     count++
     if (clock.monotonicMs() - loggedMs < skipLogIntervalMs) return "skip"
     loggedMs = clock.monotonicMs()
