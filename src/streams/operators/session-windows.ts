@@ -1,10 +1,10 @@
 /** Aggregates streams in sessions: a record joins all sessions of its key that are at most the gap away. */
-import type { Processor, Step } from "../engine/step.js"
+import type { Message, Processor, Step } from "../engine/step.js"
 import { rowValue } from "../stores/logged-store.js"
 import type { Sessions } from "../stores/window-store.js"
-import { type Aggregation, added } from "./functions.js"
+import { type Adder, type Aggregation, added } from "./functions.js"
 import type { TableWriter } from "./table-writer.js"
-import { type WindowClosing, windowedProcessors } from "./window-time.js"
+import { ignoresEmptyFrom, type WindowClosing, windowedProcessors } from "./window-time.js"
 
 export function aggregateSessions(
   step: Step,
@@ -14,7 +14,13 @@ export function aggregateSessions(
   aggregation: Aggregation,
 ): Processor[] {
   const { store } = writer
-  return windowedProcessors(step, store, closing, aggregation, (record, add, closeTime) => {
+  const ignoringFrom = ignoresEmptyFrom(step, store, closing)
+  const takesEmpty = ({ key, timestamp }: Message): boolean => {
+    if (ignoringFrom === 0) return false
+    const [next] = store.ofKey(store.keys.encode(key), Math.max(timestamp - gapMs, store.keptFrom), Number.POSITIVE_INFINITY)
+    return next !== undefined && store.keyOf(next.id, key).start < Math.min(ignoringFrom, timestamp + gapMs + 1)
+  }
+  const aggregateRecord = (record: Message, add: Adder, closeTime: number): void => {
     const { key, value, timestamp } = record
     const keyBytes = store.keys.encode(key)
     const from = Math.max(timestamp - gapMs, store.keptFrom)
@@ -42,5 +48,6 @@ export function aggregateSessions(
     const isInstant = start === end
     if (!isInstant) for (const { id, row, window } of near) writer.update(record, window, id, row, null, window.end)
     writer.update(record, { key, start, end }, merged, isInstant ? near[0]?.row : undefined, aggregate, end, encoded)
-  })
+  }
+  return windowedProcessors(step, store, closing, aggregation, aggregateRecord, takesEmpty)
 }

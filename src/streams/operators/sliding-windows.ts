@@ -111,7 +111,7 @@ export function aggregateSlidingWindows(
   closing: WindowClosing,
   aggregation: Aggregation,
 ): Processor[] {
-  const processors = windowedProcessors(step, writer.store, closing, aggregation, (record, add, closeTime) => {
+  return windowedProcessors(step, writer.store, closing, aggregation, (record, add, closeTime) => {
     if (record.timestamp + sizeMs < closeTime) return step.late()
     const addRecord = (aggregate: unknown): unknown => added(aggregation, add, aggregate, record.value, record.key)
     const update = new SlidingUpdate(writer, sizeMs, record, closeTime, addRecord)
@@ -119,5 +119,4 @@ export function aggregateSlidingWindows(
     else update.apply()
     if (update.closed > 0) step.late(update.closed)
   })
-  return processors.map((process) => (record) => (record.value === null ? step.drop("null value") : process(record)))
 }

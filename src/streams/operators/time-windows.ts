@@ -1,11 +1,11 @@
 /** Aggregates streams in tumbling, hopping and unlimited windows. */
 import { endOfTime } from "../codecs.js"
-import type { Processor, Step } from "../engine/step.js"
+import type { Message, Processor, Step } from "../engine/step.js"
 import { rowTime, rowValue } from "../stores/logged-store.js"
 import type { Windows } from "../stores/window-store.js"
-import { type Aggregation, added } from "./functions.js"
+import { type Adder, type Aggregation, added } from "./functions.js"
 import type { TableWriter } from "./table-writer.js"
-import { type WindowClosing, windowedProcessors } from "./window-time.js"
+import { ignoresEmptyFrom, type WindowClosing, windowedProcessors } from "./window-time.js"
 
 export function aggregateTimeWindows(
   step: Step,
@@ -16,13 +16,16 @@ export function aggregateTimeWindows(
 ): Processor[] {
   const { store } = writer
   step.task.repeatingStores.add(closing.storeName)
-  return windowedProcessors(step, store, closing, aggregation, (record, add, closeTime) => {
+  const ignoringFrom = ignoresEmptyFrom(step, store, closing)
+  const firstStartOf = (timestamp: number): number =>
+    sizeMs === endOfTime ? 0 : Math.floor(Math.max(0, timestamp - sizeMs + advanceMs) / advanceMs) * advanceMs
+  const takesEmpty = ({ timestamp }: Message): boolean => firstStartOf(timestamp) < ignoringFrom
+  const aggregateRecord = (record: Message, add: Adder, closeTime: number): void => {
     const { key, value, timestamp } = record
     const keyBytes = store.keys.encode(key)
-    const first =
-      sizeMs === endOfTime ? 0 : Math.floor(Math.max(0, timestamp - sizeMs + advanceMs) / advanceMs) * advanceMs
+    const lastStart = value === null ? Math.min(timestamp, ignoringFrom - 1) : timestamp
     let closed = 0
-    for (let start = first; start <= timestamp; start += advanceMs) {
+    for (let start = firstStartOf(timestamp); start <= lastStart; start += advanceMs) {
       const end = start + sizeMs
       if (end <= closeTime || start < store.keptFrom) {
         closed++
@@ -41,5 +44,6 @@ export function aggregateTimeWindows(
       writer.update(record, { key, start, end }, id, row, aggregate, time)
     }
     if (closed > 0) step.late(closed)
-  })
+  }
+  return windowedProcessors(step, store, closing, aggregation, aggregateRecord, takesEmpty)
 }

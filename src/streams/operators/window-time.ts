@@ -17,7 +17,21 @@ export interface WindowClosing {
 }
 
 /**
+ * Returns the start of the first window that ignores records without a value. It is 0 unless the store has windows of
+ * Java or of Ottla 0.7, which have counted such records. Each of these keeps its rule until it closes.
+ */
+export function ignoresEmptyFrom({ task }: Step, store: WindowedValues, { storeName }: WindowClosing): number {
+  const from = task.savedTime("optional", `${storeName}#empty`)
+  if (from.value < 0) {
+    const [stored] = store.between(0, task.streamTime)
+    from.value = stored === undefined ? 0 : task.streamTime + 1
+  }
+  return from.value
+}
+
+/**
  * Returns a processor for each grouped stream. `aggregate` gets the records with a key, and the close time after each.
+ * It gets one without a value only if `takesEmpty`.
  * Each stream has its own time, as in Java. For final results they share one, or a window could be sent twice.
  */
 export function windowedProcessors(
@@ -26,6 +40,7 @@ export function windowedProcessors(
   { storeName, graceMs, closedAfterMs, isFinal }: WindowClosing,
   { adders }: Aggregation,
   aggregate: (record: Message, add: Adder, closeTime: number) => void,
+  takesEmpty: (record: Message) => boolean = () => false,
 ): Processor[] {
   const { task, counts } = step
   // Java saves the close time under the name of the store.
@@ -57,6 +72,7 @@ export function windowedProcessors(
     }
     return (record) => {
       if (record.key === null) return withoutKey(step, record)
+      if (record.value === null && !takesEmpty(record)) return step.drop("null value")
       // Closed windows are sent first: the record cannot change them, but its write may remove them.
       if (record.timestamp > time.value) advance(record.timestamp, record.headers)
       else counts.latenessMsMax = Math.max(counts.latenessMsMax, time.value - record.timestamp)
