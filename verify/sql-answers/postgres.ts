@@ -30,14 +30,15 @@ const schema = `
   CREATE VIEW present_rows AS
     SELECT * FROM versions v WHERE NOT is_deletion AND NOT EXISTS (SELECT FROM versions w WHERE follows(w, v));
 
-  -- The last version that is not later than the moment. If all are later, the oldest one.
+  -- The last version that is not later than the moment. If all are later, the oldest one or none.
   CREATE FUNCTION row_at(name text, key text, moment bigint) RETURNS SETOF versions LANGUAGE sql STABLE AS $$
     WITH own AS (SELECT v FROM versions v WHERE topic = name AND id = key),
       known AS (SELECT v FROM own WHERE (v).time <= moment),
       met AS (
         SELECT v FROM known k WHERE NOT EXISTS (SELECT FROM known w WHERE follows(w.v, k.v))
         UNION ALL
-        (SELECT v FROM own WHERE NOT EXISTS (SELECT FROM known) ORDER BY (v).time LIMIT 1))
+        (SELECT v FROM own WHERE NOT EXISTS (SELECT FROM known) AND current_setting('ottla.before_first_row') = 'first'
+          ORDER BY (v).time LIMIT 1))
     SELECT (v).* FROM met WHERE NOT (v).is_deletion
   $$`
 
@@ -59,7 +60,9 @@ export async function startPostgres(): Promise<PGlite> {
   return db
 }
 
-export async function answersOf(db: PGlite, { query, records, steps }: Scenario): Promise<Answers> {
+export async function answersOf(db: PGlite, scenario: Scenario): Promise<Answers> {
+  const { query, records, steps, beforeFirstRow } = scenario
+  await db.exec(`SET ottla.before_first_row = '${beforeFirstRow}'`)
   const answer = async (text: string, written: number): Promise<Answer> => {
     await db.exec("TRUNCATE records")
     const json = JSON.stringify(records.slice(0, written).map(rowOf))

@@ -18,6 +18,7 @@ export interface Scenario {
   readonly query: Query
   /** What runs the saved query. */
   readonly runner: "command" | "service"
+  readonly beforeFirstRow: "first" | "none"
   readonly statements: Readonly<Record<"declarations" | "saved" | "push" | "pull", string>>
   readonly records: readonly SourceRecord[]
   readonly steps: readonly Step[]
@@ -73,10 +74,12 @@ export function generateScenario(seed: number, allowed: readonly Trait[]): Scena
   const steps = generateSteps(random.fork("steps"), traits, query, records)
   const { select, relation, isTable, emit } = query
   const saved = `CREATE ${isTable ? "TABLE" : "STREAM"} ${resultName} AS ${select} EMIT ${emit}`
+  const beforeFirstRow = random.fork("first rows").pick(["first", "none"] as const)
+  const set = `SET 'ottla.before.first.row' = '${beforeFirstRow}';\n`
   const statements = {
     declarations: relation.sources.map(declarationOf).join(";\n"),
-    saved: relation.writer === undefined ? saved : `${relation.writer};\n${saved}`,
-    push: `${select} EMIT ${emit}`,
+    saved: set + (relation.writer === undefined ? saved : `${relation.writer};\n${saved}`),
+    push: `${set}${select} EMIT ${emit}`,
     pull: query.selectForPull,
   }
   return {
@@ -84,6 +87,7 @@ export function generateScenario(seed: number, allowed: readonly Trait[]): Scena
     traits,
     query,
     runner: random.pick(["command", "service"] as const),
+    beforeFirstRow,
     statements,
     records: records.all,
     steps,

@@ -52,6 +52,8 @@ export interface FrozenQuery extends PlannedQuery {
   readonly text: string
   /** As in a definition, which an INSERT does not have. Default: 2. */
   readonly version?: Definition["version"]
+  /** As in a definition. */
+  readonly beforeFirstRow?: Definition["beforeFirstRow"]
   /** Of the stream or table that it writes. */
   readonly result: Definition
   /** Of its declared sources. */

@@ -15,6 +15,12 @@ export const accessOf = (registry: QueryRegistry | undefined): SchemaAccess => (
   decodeSchema: registry?.decodeJson,
 })
 
+/** What a stored INSERT must keep when it is compiled again. */
+export const meaningOf = ({ version = 2, beforeFirstRow }: FrozenQuery): Surroundings["insert"] => ({
+  version,
+  beforeFirstRow,
+})
+
 export function compileFrozen(frozen: FrozenQuery, registry: QueryRegistry | undefined): WrittenQuery {
   const statement = parseScript(frozen.text)[0] as Create | InsertSelect
   const surroundings: Surroundings = {
@@ -22,7 +28,7 @@ export function compileFrozen(frozen: FrozenQuery, registry: QueryRegistry | und
     topics: statement.kind === "create" ? frozen.sourceTopics : [...frozen.sourceTopics, frozen.topic],
     definitions: [...frozen.definitions, frozen.result],
     schemas: frozen.schemas && new Map(frozen.schemas),
-    insert: { version: frozen.version ?? 2 },
+    insert: meaningOf(frozen),
   }
   if (statement.kind === "insertSelect") return insertion(statement, surroundings)
   return compileProgram([statement], surroundings).created[0]!.query!

@@ -18,7 +18,7 @@ import type { FrozenQuery, QueryEvent, QuerySession, QuerySettings, RunningQueri
 import { type KnownSource, knownSource } from "./known-source.js"
 import type { QueryRegistry } from "./query-registry.js"
 import type { KnownTopic } from "./result-topic.js"
-import { onErrorOf } from "./settings.js"
+import { beforeFirstRowOf, onErrorOf } from "./settings.js"
 
 export interface Application {
   run(options: { readonly signal: AbortSignal }): Promise<unknown>
@@ -165,6 +165,7 @@ export class Run {
       schemas,
       onWarning,
       isSkipping: this.#isSkipping,
+      beforeFirstRow: beforeFirstRowOf(this.settings),
     }
   }
 

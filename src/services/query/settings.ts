@@ -1,5 +1,6 @@
 /** Lists the properties of SET, and checks their values. */
 import { ownValue } from "../../core/base/own-value.js"
+import { type BeforeFirstRow, beforeFirstRowProperty, beforeFirstRowValues } from "../../streams/before-first-row.js"
 import { advice, SqlError } from "../../streams/sql/errors.js"
 import type { Token } from "../../streams/sql/tokens.js"
 import type { QuerySettings } from "./contract.js"
@@ -7,6 +8,7 @@ import type { QuerySettings } from "./contract.js"
 /** The values of each property. The first is the default. */
 export const properties = {
   "auto.offset.reset": ["earliest", "latest"],
+  [beforeFirstRowProperty]: beforeFirstRowValues,
   "ottla.on.error": ["auto", "stop", "skip"],
   "ottla.schema": ["false", "true"],
 } as const
@@ -28,6 +30,9 @@ export function onErrorOf(settings: QuerySettings): "stop" | "skip" | undefined 
   const value = settings["ottla.on.error"]
   return value === "stop" || value === "skip" ? value : undefined
 }
+
+export const beforeFirstRowOf = (settings: QuerySettings): BeforeFirstRow | undefined =>
+  beforeFirstRowValues.find((value) => value === settings[beforeFirstRowProperty])
 
 /** Without a value, the property gets its default. Errors: SqlError. */
 export function changed(

@@ -12,6 +12,7 @@ import { oneLine, type Token } from "../../streams/sql/tokens.js"
 import { type Entry, save } from "./catalog.js"
 import type { FrozenQuery, PlannedQuery, QueryStatus } from "./contract.js"
 import { closesCycle, cycleReason } from "./cycles.js"
+import { meaningOf } from "./frozen-query.js"
 import { insertion, targetOf } from "./insertion.js"
 import { prepareTopic } from "./result-topic.js"
 import type { Application, Run, RunSurroundings } from "./run.js"
@@ -80,6 +81,7 @@ function frozen(
     sourceTopicIds: plan.sourceTopics.map((topic) => run.topics.get(topic)!.topicId),
     text: statement.text,
     version: query.definition.version,
+    beforeFirstRow: query.definition.beforeFirstRow,
     result,
     definitions: query.sources.flatMap(({ name }) => run.definitions.get(name) ?? []),
     schemas: schemas && [...schemas],
@@ -155,7 +157,7 @@ export async function insertSelect(run: Run, statement: Written<InsertSelect>): 
   const others = ((await run.options.queries?.()?.list()) ?? []).map((each) => each.query)
   const ownId = applicationIdOf(query.definition, run.topics.get(target.topic)!.topicId)
   const stored = others.find(({ applicationId }) => applicationId === ownId)
-  if (stored) query = insertion(statement, { ...surroundings, insert: { version: stored.version ?? 2 } })
+  if (stored) query = insertion(statement, { ...surroundings, insert: meaningOf(stored) })
   const own = frozen(run, statement, run.definitions.get(target.name) ?? target, query, surroundings)
   const rival = others.find(({ id, applicationId }) => (id === own.id) !== (applicationId === own.applicationId))
   if (rival) throw new SqlError(statement.id ?? name, `the query ${rival.id} has the same id or the same text`)

@@ -87,3 +87,21 @@ for (const [way, tableOf] of Object.entries(unordered))
     assert.throws(() => stream.join(table, String), /not in the order of their times.*\{ row: "current" \}/)
     stream.join(table, String, { row: "current" })
   })
+
+test("a record that is older than the first row of its key fails, unless the join has chosen an answer", async () => {
+  const texts = (name: string) => topic(name, { key: string, value: string })
+  const met = async (beforeFirstRow?: "first" | "none"): Promise<unknown> => {
+    const app = topology()
+    const discounts = app.table(texts("discounts"), { versioned: "1h" })
+    app
+      .stream(texts("orders"))
+      .leftJoin(discounts, (_, discount) => discount ?? "none", { beforeFirstRow })
+      .to(texts("out"))
+    const driver = testTopology(app)
+    await driver.send(texts("discounts"), { key: "tea", value: "10 %", timestamp: 20 })
+    await driver.send(texts("orders"), { key: "tea", value: "1", timestamp: 15 })
+    return (await driver.read(texts("out")))[0]!.value
+  }
+  await assert.rejects(met(), /5 ms older than the first row.*beforeFirstRow: "first".*beforeFirstRow: "none"/)
+  assert.deepEqual([await met("first"), await met("none")], ["10 %", "none"])
+})

@@ -1,4 +1,5 @@
 /** Adds the nodes that join a stream with a table or a global table. */
+import { beforeFirstRowProperty } from "../before-first-row.js"
 import { TopologyError } from "../errors.js"
 import { stored } from "../formats/stored-codec.js"
 import { type Joiner, synchronous } from "../operators/functions.js"
@@ -48,6 +49,25 @@ const withoutTime =
   (key) =>
     lookup(key)
 
+/** Only the tables of SQL keep a history. */
+const choiceText = ({ keepsHistory }: TableNode, value: string): string =>
+  keepsHistory ? `SET '${beforeFirstRowProperty}' = '${value}'` : `the option { beforeFirstRow: "${value}" }`
+
+/** Decides about a first row that is later than the record. No default is right for all tables, so the record fails. */
+function byTime(lookup: Lookup, table: TableNode, choice: AnyJoinOptions["beforeFirstRow"]): Lookup {
+  if (choice === "first") return lookup
+  return (key, time) => {
+    const row = lookup(key, time)
+    if (row === undefined || row.timestamp <= time!) return row
+    if (choice === "none") return undefined
+    throw new Error(
+      `it is ${row.timestamp - time!} ms older than the first row that the table has for its key. If the table was ` +
+        `loaded late, or the clocks differ, ${choiceText(table, "first")} joins it with that row. If the row did not ` +
+        `hold yet, ${choiceText(table, "none")} gives it no partner`,
+    )
+  }
+}
+
 export function joinWithTable(
   kind: JoinKind,
   flow: Flow,
@@ -55,7 +75,7 @@ export function joinWithTable(
   joiner: Joiner,
   options: AnyJoinOptions,
 ): Flow {
-  checkOptions(kind, options, [...sharedNames, "row"])
+  checkOptions(kind, options, [...sharedNames, "row", "beforeFirstRow"])
   sameTopology(flow, table)
   const { graph } = flow
   const name = options.name ?? pathOf(flow.path, kind, table.path)
@@ -64,6 +84,10 @@ export function joinWithTable(
       `the join ${name} has the option \`grace\`, so the table ${table.path} needs the option \`versioned\``,
     )
   const isCurrent = meetsCurrentRow(name, table, options)
+  const { beforeFirstRow } = options
+  if (beforeFirstRow !== undefined) oneOf("beforeFirstRow", beforeFirstRow, ["first", "none"])
+  if (beforeFirstRow !== undefined && isCurrent)
+    throw new TopologyError(`the join ${name} has { row: "current" }, so the option \`beforeFirstRow\` has no effect`)
   const isLeft = kind === "leftJoin"
   const key = options.key ?? table.key ?? flow.key
   const stream = byKey(flow, name, { key, value: options.value, nullKeys: isLeft ? "pass" : "drop" })
@@ -93,7 +117,10 @@ export function joinWithTable(
     kind,
     parents: [stream.node],
     stores: () => [...view.stores, ...(grace ? [grace.store] : [])],
-    create: (step) => joinTable(step, isCurrent ? withoutTime(view.open(step)) : view.open(step), join),
+    create: (step) => {
+      const lookup = view.open(step)
+      return joinTable(step, isCurrent ? withoutTime(lookup) : byTime(lookup, table, beforeFirstRow), join)
+    },
   })
   graph.meetings.push({ sides: [stream.node, table.node], isSecondFirst: table.keepsHistory, isLookup: true })
   return { ...stream, node, path: options.name ?? flow.path, key, value: undefined }

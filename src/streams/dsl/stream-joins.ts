@@ -28,6 +28,7 @@ export interface AnyJoinOptions extends Named, StorageOptions {
   readonly after?: Duration
   readonly grace?: Duration | undefined
   readonly row?: "current" | undefined
+  readonly beforeFirstRow?: "first" | "none" | undefined
   readonly on?: Mapper
   readonly key?: AnyCodec | undefined
   readonly value?: AnyCodec | undefined

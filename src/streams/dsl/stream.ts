@@ -77,6 +77,11 @@ export type TableJoinOptions<K, V> = Named &
      * unless the table is `versioned`.
      */
     readonly row?: "current" | undefined
+    /**
+     * For a record that is older than the first version of its row. "first": it meets that version, as for a table that
+     * was loaded late. "none": it has no partner, as in Kafka Streams. Default: the record fails.
+     */
+    readonly beforeFirstRow?: "first" | "none" | undefined
   }
 export interface GlobalJoinOptions<K, V, OtherK> extends Named {
   /** Returns the key to look up. Default: the key of the record. */

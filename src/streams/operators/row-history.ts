@@ -59,7 +59,7 @@ export function writeRows(step: Step, writer: TableWriter, history: History, opt
   }
 }
 
-/** A time before the first version gets that version: the clocks of producers differ, and tables are imported late. */
+/** A time before the first version gets that version. The join decides whether the record meets it. */
 export function rowsByTime(store: LoggedStore, history: History): Lookup {
   const rowOf = (value: Binary | null, timestamp: number): ReturnType<Lookup> =>
     value === null ? undefined : { value: store.values.decode(value), timestamp }

@@ -1,5 +1,6 @@
 /** Turns declarations into definitions of streams and tables, which say how the records of a topic become rows. */
 import { isValidTopicName } from "../../core/base/ids.js"
+import type { BeforeFirstRow } from "../before-first-row.js"
 import { advice, type Place, SqlError } from "./errors.js"
 import { withOptions } from "./format-options.js"
 import { fitsDelimited, fitsKafka, type Format, type Layout, type SchemaFormat } from "./formats.js"
@@ -36,6 +37,8 @@ export interface Definition extends TimeColumn {
    * its sources are unchecked, and it is lenient.
    */
   readonly version?: 2 | 3 | undefined
+  /** Of a `query` with a join. One that 0.7 or earlier has saved lacks it, and means "first". */
+  readonly beforeFirstRow?: BeforeFirstRow | undefined
 }
 
 export type Part = "key" | "value"

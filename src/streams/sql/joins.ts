@@ -1,4 +1,5 @@
 /** Compiles a JOIN. */
+import type { BeforeFirstRow } from "../before-first-row.js"
 import { byKey } from "../dsl/flow.js"
 import { Stream } from "../dsl/stream.js"
 import { rowKey } from "./definitions.js"
@@ -112,6 +113,7 @@ export function joined(
   one: Relation,
   other: Relation,
   source: Source,
+  beforeFirstRow: BeforeFirstRow,
 ): Relation {
   const [left, right] = sidesOf(scope, join, one, other, source)
   check(join, left, right)
@@ -157,8 +159,10 @@ export function joined(
         }
       return { stream: streams[0]![method](streams[1]!, joiner, { ...options, before, after, grace }) }
     }
-    const row = b.table.table.keepsHistory ? undefined : "current"
-    if (a.table === undefined) return { stream: keyed(a, left, key)[method](b.table, joiner, { ...options, row }) }
+    const row = b.table.table.keepsHistory
+      ? { beforeFirstRow: beforeFirstRow === "fail" ? undefined : beforeFirstRow }
+      : { row: "current" as const }
+    if (a.table === undefined) return { stream: keyed(a, left, key)[method](b.table, joiner, { ...options, ...row }) }
     if (isByForeignKey) {
       const on = keyOfTerm(other.key, left.term)
       return { table: a.table[method]<Key, Row, Row>(b.table, joiner, { ...options, on }) }

@@ -1,4 +1,5 @@
 /** Parses the statements of a SQL text. */
+import { type BeforeFirstRow, beforeFirstRowProperty, beforeFirstRowValues } from "../before-first-row.js"
 import { advice, SqlError, unsupported } from "./errors.js"
 import { ExpressionParser, unitMs } from "./expression-parser.js"
 import type { Create, Expression, From, Join, Select, SelectItem, Statement, Window } from "./syntax.js"
@@ -280,11 +281,30 @@ export function parse(text: string): Statement[] {
   return tokens.statements(new Parser(tokens).statement)
 }
 
-/** The queries of a topology share their sources, so one SET at the start holds for all. Errors: SqlError. */
-export function parseTopology(text: string): { readonly statements: Statement[]; readonly isSkipping: boolean } {
+export interface ParsedTopology {
+  readonly statements: Statement[]
+  readonly isSkipping: boolean
+  readonly beforeFirstRow: BeforeFirstRow | undefined
+}
+
+/** The queries of a topology share their sources, so each SET is at the start and holds for all. Errors: SqlError. */
+export function parseTopology(text: string): ParsedTopology {
   const tokens = new Tokens(text)
-  const start = tokens.all.slice(0, 5)
-  const choice = /^SET 'ottla\.on\.error' ?= ?'(skip|stop|auto)' ?;$/i.exec(compactText(start))?.[1]
-  if (choice !== undefined) tokens.index = start.length
-  return { statements: tokens.statements(new Parser(tokens).statement), isSkipping: choice?.toLowerCase() === "skip" }
+  const allowed = new Map<string, readonly string[]>([
+    ["ottla.on.error", ["skip", "stop", "auto"]],
+    [beforeFirstRowProperty, beforeFirstRowValues],
+  ])
+  const chosen = new Map<string, string>()
+  for (;;) {
+    const words = tokens.all.slice(tokens.index, tokens.index + 5)
+    const [, name = "", value = ""] = /^set '(.+)' ?= ?'(.+)' ?;$/.exec(compactText(words).toLowerCase()) ?? []
+    if (!allowed.get(name)?.includes(value)) break
+    chosen.set(name, value)
+    tokens.index += words.length
+  }
+  return {
+    statements: tokens.statements(new Parser(tokens).statement),
+    isSkipping: chosen.get("ottla.on.error") === "skip",
+    beforeFirstRow: chosen.get(beforeFirstRowProperty) as BeforeFirstRow | undefined,
+  }
 }

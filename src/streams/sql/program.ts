@@ -1,6 +1,7 @@
 /** Compiles the statements of a SQL text, and builds the topology of their queries. */
 import { isPlain } from "../../core/schema/json/exact-json.js"
 import { Decimal } from "../../core/schema/typed/decimal.js"
+import type { BeforeFirstRow } from "../before-first-row.js"
 import { checkOptions } from "../dsl/options.js"
 import { Topology } from "../dsl/topology.js"
 import {
@@ -34,8 +35,10 @@ export interface Surroundings extends SchemaAccess, Pick<ScopeOptions, "onWarnin
   readonly definitions?: readonly Definition[] | undefined
   /** With `registry`: by topic. */
   readonly schemas?: ReadonlyMap<string, TopicSchemas> | undefined
-  /** For the query of an INSERT: the stream that it writes, and its version if it is stored. */
-  readonly insert?: { readonly target?: Definition; readonly version?: Definition["version"] } | undefined
+  /** For the query of an INSERT: the stream that it writes, and its meaning if it is stored. */
+  readonly insert?: ({ readonly target?: Definition } & Pick<Definition, "version" | "beforeFirstRow">) | undefined
+  /** What SET has chosen. Without it, a saved query keeps its own choice. */
+  readonly beforeFirstRow?: BeforeFirstRow | undefined
 }
 
 export interface Created {
@@ -93,7 +96,7 @@ class Compiler implements Program {
 
   /** A query that continues keeps the schemas that its `earlier` sources had, because they give its state its form. */
   #context(name: string, earlier: readonly Definition[] = [], version = 3): Omit<SelectContext, "isWritten"> {
-    const { registry, decodeSchema, schemas, onWarning, isSkipping } = this.surroundings
+    const { registry, decodeSchema, schemas, onWarning, isSkipping, beforeFirstRow = "fail" } = this.surroundings
     const sources = new Map<Definition, Definition>()
     const definitionOf = (at: Token): Definition => {
       const definition = this.#definitionOf(at)
@@ -111,7 +114,7 @@ class Compiler implements Program {
       sources.set(definition, source)
       return source
     }
-    return { name, definitionOf, onWarning, isSkipping, isLenient: version < 3 }
+    return { name, definitionOf, onWarning, isSkipping, beforeFirstRow, isLenient: version < 3 }
   }
 
   #written(statement: Create, earlier: Definition | undefined): WrittenQuery {
@@ -122,9 +125,11 @@ class Compiler implements Program {
     const { registry, schemas, onWarning, insert } = this.surroundings
     const version = saved ? earlier!.version : (insert?.version ?? 3)
     const context = this.#context(safeName(name.name), keepsSchemas ? saved?.sources : undefined, version ?? 1)
+    const stored = saved ? earlier : insert?.version === undefined ? undefined : insert
+    const beforeFirstRow = this.surroundings.beforeFirstRow ?? (stored ? (stored.beforeFirstRow ?? "first") : "fail")
     const query = writtenQuery(
       statement,
-      { ...context, hasDoubleLiterals, isContinued: saved !== undefined },
+      { ...context, hasDoubleLiterals, beforeFirstRow, isContinued: saved !== undefined },
       registry !== undefined,
       version,
       insert?.target,
@@ -222,8 +227,8 @@ export interface SqlOptions {
 export function sql(text: string, options: SqlOptions = {}): Topology {
   checkOptions("sql", options, ["onRow", "decodeSchema", "logicalTypes"])
   const { onRow, decodeSchema, logicalTypes } = options
-  const { statements, isSkipping } = parseTopology(text)
-  const { created, shown } = compileProgram(statements, { decodeSchema })
+  const { statements, isSkipping, beforeFirstRow } = parseTopology(text)
+  const { created, shown } = compileProgram(statements, { decodeSchema, beforeFirstRow })
   const topology = new Topology()
   topology.replaceStop((failure) => (isSkipping && !mustBeRepeated(failure) ? "skip" : stopAt(failure)))
   const sources = new Sources(topology, {}, { decodeSchema })

@@ -295,6 +295,7 @@ export function writtenQuery(
       window,
       query,
       version,
+      ...(select.joins.length > 0 && { beforeFirstRow: context.beforeFirstRow }),
     },
     schemas: [ofKey, ofValue].filter((each) => each !== undefined),
     build: (given) => {

@@ -24,6 +24,7 @@ const asSource = (definition: Definition): Definition => ({
   isReadOnly: undefined,
   formats: undefined,
   version: undefined,
+  beforeFirstRow: undefined,
 })
 
 /** The id of the application is a hash of this text, so it must stay the same for a saved query. */

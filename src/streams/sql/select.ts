@@ -1,4 +1,5 @@
 /** Compiles a SELECT to its rows and the columns of its result. */
+import type { BeforeFirstRow } from "../before-first-row.js"
 import { boundedMap } from "./budget.js"
 import { type Definition, isRowKey, rowKey } from "./definitions.js"
 import { type Place, SqlError } from "./errors.js"
@@ -52,6 +53,7 @@ export interface SelectContext extends Omit<ScopeOptions, "isWritten">, QueryKin
   readonly name: string
   /** The result has a schema that allows no further fields. */
   readonly isClosed?: boolean | undefined
+  readonly beforeFirstRow: BeforeFirstRow
   definitionOf(name: Token): Definition
 }
 
@@ -239,7 +241,7 @@ export function compileSelect(parsed: Select, context: SelectContext): Selection
   }
   let [relation] = read(select.from)
   for (const [index, join] of joins.entries())
-    relation = joined(scope, join, `${name}-join-${index + 1}`, relation, ...read(join))
+    relation = joined(scope, join, `${name}-join-${index + 1}`, relation, ...read(join), context.beforeFirstRow)
   const isPull = select.emit === undefined && !isWritten
   const matches = where && condition(where, scope)
   const isWhereLast = isPull && relation.isTable && !isGrouped

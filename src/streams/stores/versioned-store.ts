@@ -106,7 +106,7 @@ export class VersionedValues extends KeyValues {
     return undefined
   }
 
-  /** A time before the first version gets that version, because the clocks of two producers differ. */
+  /** A time before the first version gets that version. The join decides whether the record meets it. */
   override rowFor(key: unknown, time?: number): Row | undefined {
     const row = this.row(key, time)
     if (row !== undefined || time === undefined || this.#isBeforeHistory(time)) return row
