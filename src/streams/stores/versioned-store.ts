@@ -106,7 +106,7 @@ export class VersionedValues extends KeyValues {
     return undefined
   }
 
-  /** A time before the first version gets that version, because the clocks of two producers differ. */
+  /** A time before the first version gets that version. The join decides whether the record meets it. */
   override rowFor(key: unknown, time?: number): Row | undefined {
     const row = this.row(key, time)
     if (row !== undefined || time === undefined || this.#isBeforeHistory(time)) return row
@@ -114,6 +114,11 @@ export class VersionedValues extends KeyValues {
     const [first] = this.access.bytes.range(versions, prefixEnd(versions))
     const start = first === undefined ? -1 : int64At(first[0], versions.length)
     return start > time ? this.row(key, start) : undefined
+  }
+
+  /** The row that the key had at this time may have been removed. */
+  hasForgotten(key: unknown, time: number): boolean {
+    return this.#isBeforeHistory(time) && this.row(key, time) === undefined
   }
 
   /** A version before the history is needed only while no later one is before the history too. */
