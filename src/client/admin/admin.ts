@@ -179,6 +179,8 @@ export class Admin {
    * @internal
    */
   readonly listOffsetsOfGroups = this.#method(groupOffsets.listOffsetsOfGroups)
+  /** @internal */
+  readonly listNotedOffsets = this.#method(groupOffsets.listNotedOffsets)
   /**
    * Returns the partitions whose offsets wait for the end of a transaction.
    * @internal

@@ -10,7 +10,14 @@ import { metadata } from "../../core/protocol/messages/metadata.js"
 import { offsetCommit } from "../../core/protocol/messages/offset-commit.js"
 import { offsetDelete } from "../../core/protocol/messages/offset-delete.js"
 import { offsetFetch } from "../../core/protocol/messages/offset-fetch.js"
-import { hasDelaysNote, noteIn, withDelaysNote, withNote, withoutNote } from "../positions/commit-notes.js"
+import {
+  hasDelaysNote,
+  hasReaderNote,
+  noteIn,
+  withNote,
+  withoutNote,
+  withReaderNote,
+} from "../positions/commit-notes.js"
 import { BrokerError } from "../errors.js"
 import {
   type Call,
@@ -60,6 +67,10 @@ export async function listOffsetsOfGroups(
 ): Promise<Result<{ readonly groupId: string }, { readonly offsets: CommittedOffset[] }>[]> {
   return fetchOffsets(routing, groupIds, routing.begin(options), withoutNote)
 }
+
+/** Like `listOffsetsOfGroups`, with the notes in the metadata. */
+export const listNotedOffsets = (routing: Routing, groupIds: readonly string[]): ReturnType<typeof fetchOffsets> =>
+  fetchOffsets(routing, groupIds, routing.begin({}), (metadata) => metadata)
 
 /** `shown` turns the stored metadata into that of the result. */
 async function fetchOffsets(
@@ -183,6 +194,7 @@ async function namesOf(routing: Routing, topicIds: readonly string[], call: Call
  */
 function notesOf(stored: readonly CommittedOffset[]): (topic: string, count: number, metadata: string) => string {
   const refusesDelays = stored.some(({ metadata }) => hasDelaysNote(metadata))
+  const isOwnReader = stored.length > 0 && stored.every(({ metadata }) => hasReaderNote(metadata))
   const firstCounts = new Map<string, number>()
   for (const { topic, metadata } of stored) {
     const count = noteIn(metadata)?.firstPartitions
@@ -190,7 +202,7 @@ function notesOf(stored: readonly CommittedOffset[]): (topic: string, count: num
   }
   return (topic, count, metadata) => {
     const noted = withNote(metadata, { firstPartitions: firstCounts.get(topic) ?? count, isStart: false })
-    return refusesDelays ? withDelaysNote(noted) : noted
+    return refusesDelays || isOwnReader ? withReaderNote(noted, refusesDelays) : noted
   }
 }
 

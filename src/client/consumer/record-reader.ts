@@ -491,7 +491,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     return offset < 0 ? undefined : BigInt(offset)
   }
 
-  /** Number of committed records that were not returned yet. Undefined: not known yet. */
+  /** Number of offsets up to the readable end, with markers and gaps. Undefined: not known yet. */
   lag(topic: string, partition: number): number | undefined {
     return this.positionOf(topic, partition).lag
   }

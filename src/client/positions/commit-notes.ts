@@ -6,7 +6,8 @@
  * program has set gets no note, and programs do not see notes.
  *
  * Before this note, `=ottla-stored:1:` and a text can say what the database of a handler has stored. Between the
- * two, `=ottla-delays:1` says that the group refuses a record before the end of its delay.
+ * two, `=ottla-reader:1` says that the group skips what a redrive has appended for another one. With `:delays`, it also
+ * refuses a record before the end of its delay.
  */
 import { isFinishedText } from "./finished-records.js"
 
@@ -20,7 +21,9 @@ export interface CommitNote {
 const prefix = "=ottla-began:1:"
 const pattern = /=ottla-began:1:([1-9]\d{0,9})(:start)?$/
 const storedPattern = /=ottla-stored:1:([\w.-]+)/
-const delaysNote = "=ottla-delays:1"
+const readerNote = "=ottla-reader:1"
+const delaysNote = `${readerNote}:delays`
+const readerPattern = /=ottla-reader:1(:delays)?/
 
 const takesNotes = (own: string): boolean => own === "" || isFinishedText(own)
 
@@ -30,10 +33,16 @@ export function withNote(metadata: string, { firstPartitions, isStart }: CommitN
 }
 
 /** Call it after `withNote`. */
-export function withDelaysNote(metadata: string): string {
+export function withReaderNote(metadata: string, refusesDelays: boolean): string {
   const own = withoutNote(metadata)
-  return takesNotes(own) ? `${own}${delaysNote}${metadata.slice(own.length)}` : metadata
+  return takesNotes(own) ? `${own}${refusesDelays ? delaysNote : readerNote}${metadata.slice(own.length)}` : metadata
 }
+
+/** Takes the place of the reader's note in the metadata of Kafka Streams, which is base64 and has named times. */
+export const streamsReaderName = "@1reader"
+
+export const hasReaderNote = (metadata: string): boolean =>
+  metadata.includes(readerNote) || Buffer.from(metadata, "base64").includes(streamsReaderName)
 
 export const hasDelaysNote = (metadata: string): boolean => metadata.includes(delaysNote)
 
@@ -47,7 +56,7 @@ export function withStored(metadata: string, stored: string | undefined): string
 export const storedIn = (metadata: string): string | undefined => storedPattern.exec(metadata)?.[1]
 
 export const withoutNote = (metadata: string): string =>
-  metadata.replace(pattern, "").replace(storedPattern, "").replace(delaysNote, "")
+  metadata.replace(pattern, "").replace(storedPattern, "").replace(readerPattern, "")
 
 export function noteIn(metadata: string): CommitNote | undefined {
   const found = pattern.exec(metadata)

@@ -47,9 +47,15 @@ const letterSelectionOptionNames: OptionNames<RedriveOptions> = { max: true, ids
 export interface SendBackOptions extends RedriveOptions {
   /** Also sends the letters that would count as `outdated`, `replaced` or `cancelled`. Default: false. */
   readonly includeOutdated?: boolean | undefined
+  /** Appends records to their topic although groups of other clients may get them again. Default: false. */
+  readonly includeOtherGroups?: boolean | undefined
 }
 
-const redriveOptionNames: OptionNames<SendBackOptions> = { ...letterSelectionOptionNames, includeOutdated: true }
+const redriveOptionNames: OptionNames<SendBackOptions> = {
+  ...letterSelectionOptionNames,
+  includeOutdated: true,
+  includeOtherGroups: true,
+}
 
 export interface Redriven {
   /** Number of records that the group gets again. */
@@ -162,10 +168,10 @@ export class DeadLetters {
 
   /**
    * Gives the records of the open letters to the group again, with new attempts. A queue gets each once, through
-   * its retry topic. For other groups they are appended to their own topics, with a warning. Letters that
-   * `unique` or a compacted topic makes outdated are closed without being sent, and a warning names them.
+   * its retry topic. For consumers they are appended to their own topics, and Ottla's other groups skip them. Letters
+   * that `unique` or a compacted topic makes outdated are closed without being sent, and a warning names them.
    * Errors: those of `peek` and of a producer; ClientError with the code `NO_MEMBERS` if Kafka's dead letters need a
-   * running member. The next call continues with the letters that are still open.
+   * running member, and `OTHER_GROUPS` if it needs `includeOtherGroups`. The next call continues with the letters that are still open.
    */
   async redrive(options: SendBackOptions = {}): Promise<Redriven> {
     return this.redriveWithin({}, options)
@@ -237,7 +243,8 @@ function selectionOf(options: RedriveOptions, maxDefault = Number.POSITIVE_INFIN
 /** Errors: ConfigError. */
 function sendBackOptions(options: SendBackOptions): { selection: Selection; includeOutdated: boolean } {
   refuseUnknownOptions("redrive", options, redriveOptionNames)
-  const { includeOutdated = false, ...rest } = options
-  if (typeof includeOutdated !== "boolean") throw new ConfigError("includeOutdated: it is neither true nor false")
-  return { selection: selectionOf(rest), includeOutdated }
+  const { includeOutdated = false, includeOtherGroups = false, ...rest } = options
+  for (const [name, value] of Object.entries({ includeOutdated, includeOtherGroups }))
+    if (typeof value !== "boolean") throw new ConfigError(`${name}: it is neither true nor false`)
+  return { selection: { ...selectionOf(rest), includeOtherGroups }, includeOutdated }
 }

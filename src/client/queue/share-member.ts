@@ -21,6 +21,7 @@ import { aheadMsMax } from "./fetch-ahead.js"
 import { type FetchWaits, planFetches } from "./fetch-plan.js"
 import { Ack, type Lock } from "./lock.js"
 import { holdMsMax, type KeeperHost, LockKeeper } from "./lock-keeper.js"
+import { newMemberId } from "./member-ids.js"
 import type { ResultCodec } from "./result-codec.js"
 import { jobOf } from "./retry-topics.js"
 import { Routes } from "./routes.js"
@@ -114,7 +115,7 @@ export class ShareMember implements SessionHost, KeeperHost {
     options: MemberOptions,
     beforeNewTopic: () => Promise<void>,
   ) {
-    this.memberId = env.random.uuid()
+    this.memberId = newMemberId(env)
     this.group = options.group
     this.maxBytes = options.maxBytes
     this.waits = options.waits

@@ -284,7 +284,7 @@ export const metrics = {
   ottla_group_lag_records: metric(
     "gauge",
     ["node", "group", "topic", "partition"],
-    "Records that a group has not committed, or a share group not finished. Delayed jobs do not count. Only the group's coordinator reports its lag, so the sum over all nodes equals `ottla group lag`, unless a node has more than 10,000 such series.",
+    "Offsets that a group has not committed, or a share group not finished. Delayed jobs do not count. Only the group's coordinator reports its lag, so the sum over all nodes equals `ottla group lag`, unless a node has more than 10,000 such series.",
   ),
   ottla_group_lag_seconds: metric(
     "gauge",

@@ -108,6 +108,7 @@ const flagsByOption: ReadonlyMap<string, string> = new Map([
   ["bootstrap", "--bootstrap-server"],
   ["retry.attempts", "--attempts"],
   ["deadLetterTopic", "--dead-letter-topic"],
+  ["includeOtherGroups: true", "--include-other-groups"],
   ["registry", "--registry"],
 ])
 

@@ -260,6 +260,21 @@ test("a job of a redrive ends again, but does not replace the outcome of a later
   assert.deepEqual([await t.result("a"), await t.result("b")], ["a1", "b2"])
 })
 
+test("the copy of another group's redrive is no job, and changes no result", async () => {
+  await using t = await site()
+  await t.send("a1")
+  await t.finish()
+  const other = t.client.consumer({ group: "other", topics: ["jobs"], until: "latest" })
+  await t.during(
+    other.run(() => Promise.reject("broken"), { deadLetterTopic: "other.dead-letters" }),
+    "1m",
+  )
+  assert.equal((await t.during(t.client.deadLetters({ group: "other" }).redrive(), "1m")).sent, 1)
+  assert.deepEqual(await t.receive(), [])
+  await t.restart()
+  assert.equal(await t.result("a"), "a1")
+})
+
 test("a waiter waits a minute for a job that is not sent yet, and ends with its signal or its client", async () => {
   await using t = await site()
   const [late, never] = [t.waiter("a"), t.waiter("b")]

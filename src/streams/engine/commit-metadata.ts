@@ -2,6 +2,7 @@
  * Encodes the metadata of a committed offset as Kafka Streams does: the time of the partition, and named times of
  * operators.
  */
+import { streamsReaderName } from "../../client/positions/commit-notes.js"
 import { murmur2 } from "../../core/base/murmur2.js"
 import { BinaryReader, binaryOf, bytesOf, int32, int64, sized, textOf } from "../binary.js"
 
@@ -58,12 +59,12 @@ export function withFirstPartitions(metadata: string, count: number): string {
 const writtenPrefix = "@1log"
 const writtenName = (changelog: string): string => writtenPrefix + (murmur2(Buffer.from(changelog)) >>> 0).toString(36)
 
-/** Notes that the task's partitions of these changelogs have records. */
-export function withWritten(metadata: string, changelogs: readonly string[]): string {
-  if (changelogs.length === 0) return metadata
+/** Notes that the task skips the copies of other groups' redrives, and that these changelogs have records. */
+export function withTaskNotes(metadata: string, changelogs: readonly string[]): string {
   const { partitionTime, times } = decodeCommitMetadata(metadata)
   const noted = new Map(times)
   for (const changelog of changelogs) noted.set(writtenName(changelog), 1)
+  noted.set(streamsReaderName, 1)
   return encodeCommitMetadata({ partitionTime, times: noted })
 }
 

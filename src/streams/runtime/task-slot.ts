@@ -12,7 +12,7 @@ import { UnreadableError, withoutAdvice } from "../../client/errors.js"
 import { contentBytesOf } from "../../core/protocol/record-outline.js"
 import { idRenewalMs } from "../../client/transactions/id-renewal.js"
 import type { Env } from "../../core/env/env.js"
-import { firstPartitionsIn, hasWritten, withFirstPartitions, withWritten } from "../engine/commit-metadata.js"
+import { firstPartitionsIn, hasWritten, withFirstPartitions, withTaskNotes } from "../engine/commit-metadata.js"
 import type { RunningTask, TaskHost, TaskOffset, TaskOptions } from "../engine/contract.js"
 import { Task } from "../engine/task.js"
 import { StreamsError } from "../errors.js"
@@ -308,7 +308,7 @@ export class TaskSlot implements LocalTask {
     const offsets = [...this.#inputs].map(([topic, { committed, position }]) => {
       const { offset, metadata: times } = own.find((each) => each.topic === topic) ?? committed!
       const firstPartitions = this.parts.group.added.firstCountOf(topic)
-      const metadata = withWritten(
+      const metadata = withTaskNotes(
         firstPartitions === undefined ? times : withFirstPartitions(times, firstPartitions),
         written,
       )

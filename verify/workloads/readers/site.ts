@@ -184,7 +184,7 @@ export class Site {
     await consumer.close()
     const copy: Entry = { ...original, timestamp: Math.floor(this.broker.clock.nowMs), isCopy: true }
     this.model.add(copy)
-    await this.#client.deadLetters({ group: other }).redrive()
+    await this.#client.deadLetters({ group: other }).redrive({ includeOtherGroups: true })
     const stored = await this.broker.records(topic, { isolationLevel: "read_uncommitted" })
     copy.offset = Number(stored.findLast(({ partition }) => partition === copy.partition)!.offset)
   }

@@ -72,7 +72,7 @@ test("a group without members is a problem only if records wait and there are no
   assert.deepEqual(titles(behind, empty), ["No members"])
   assert.match(
     textOf(behind, empty),
-    /1,200 records are waiting\. The oldest is 1 min.* old\. .* read its log to find out why/,
+    /Its lag is 1,200 offsets\. The oldest is 1 min.* old\. .* read its log to find out why/,
   )
   assert.equal(findings([partition(0, 0)], empty)[0]!.tone, null)
   assert.deepEqual(titles(behind, { ...empty, ...perSecond(0, 10) }), ["Commits without members", "Catching up"])

@@ -208,7 +208,7 @@ const noMembers: Rule = (group) => {
   if (lag === 0) return { title: "No members", tone: null, text: "No consumer is connected to this group." }
   const suspects = suspectsOf(group)
   const age = oldestMs(partitions) > 0 ? ` The oldest is ${durationText(oldestMs(partitions))} old.` : ""
-  const text = `No consumer is connected to this group. ${plural(lag, "record")} ${lag === 1 ? "is" : "are"} waiting.${age}${restartsText(group) || " Start the application, or read its log to find out why it has stopped."}`
+  const text = `No consumer is connected to this group. Its lag is ${plural(lag, "offset")}.${age}${restartsText(group) || " Start the application, or read its log to find out why it has stopped."}`
   return {
     title: "No members",
     tone: "warn",
@@ -252,7 +252,7 @@ const stalled: Rule = (group) => {
   }
   const isLong = found[0]!.stalledMs >= stuckMsMin
   const sentences = [
-    `${names.length === 1 ? "The member" : "The members"} ${listed(names)} ${names.length === 1 ? "has" : "have"} not advanced in ${placesText(found)} for at least ${durationText(found.at(-1)!.stalledMs)}, with a lag of ${plural(lagOf(found), "record")}.`,
+    `${names.length === 1 ? "The member" : "The members"} ${listed(names)} ${names.length === 1 ? "has" : "have"} not advanced in ${placesText(found)} for at least ${durationText(found.at(-1)!.stalledMs)}, with a lag of ${plural(lagOf(found), "offset")}.`,
     "The application may fail on the first unread record, or wait for another system.",
     !isLong && "It is also possible that it commits rarely.",
     group.members?.some(({ id, clientId }) => owners.has(id) && clientId === httpClientId) && `${gatherAdvice}.`,
@@ -308,7 +308,7 @@ const unreadRetries: Rule = (group) => {
 const noSubscription: Rule = (group) => {
   const found = unsubscribed(group).filter(({ topic }) => !isOwnRetryTopic(group, topic))
   const topics = [...new Set(found.map(({ topic }) => topic))]
-  const text = `The group has offsets for ${listed(topics)}, but no member subscribes there. This adds ${plural(lagOf(found), "record")} to the lag. If the group no longer needs them, delete these offsets.`
+  const text = `The group has offsets for ${listed(topics)}, but no member subscribes there. This adds ${plural(lagOf(found), "offset")} to the lag. If the group no longer needs them, delete these offsets.`
   return found.length > 0 && { title: "Topic without subscriber", tone: lagOf(found) > 0 ? "warn" : null, text }
 }
 
@@ -338,11 +338,11 @@ const speed: Rule = (group) => {
   const lag = lagOf(found)
   const trend = trendOf(group)
   if (trend === undefined) {
-    const text = `The lag is ${plural(lag, "record")}. Watch it for ${durationText(trendMsMin)} to see whether it grows.`
+    const text = `The lag is ${plural(lag, "offset")}. Watch it for ${durationText(trendMsMin)} to see whether it grows.`
     return { title: behindTitle, tone: null, text, records: oldestRecordsOf(found) }
   }
   const { produced, committed, overMs } = trend
-  const rates = `In the last ${durationText(overMs)}, producers wrote ${perSecond(produced, trend)} records per second, and the group committed ${perSecond(committed, trend)}.`
+  const rates = `In the last ${durationText(overMs)}, producers wrote ${perSecond(produced, trend)} offsets per second, and the group committed ${perSecond(committed, trend)}.`
   const noise = (produced * noiseMs) / overMs
   if (committed - produced > noise) {
     const text = `${rates} At this speed it reaches the end in about ${durationText((lag * overMs) / (committed - produced))}.`
@@ -350,7 +350,7 @@ const speed: Rule = (group) => {
   }
   if (produced - committed > noise && committed > 0)
     return { title: "Slower than the producers", tone: "warn", text: `${rates} The lag grows.` }
-  const text = `${rates} The lag of ${plural(lag, "record")} does not clearly fall.`
+  const text = `${rates} The lag of ${plural(lag, "offset")} does not clearly fall.`
   if (committed > 0) return { title: behindTitle, tone: "warn", text }
   return { title: behindTitle, tone: "warn", text, records: oldestRecordsOf(found) }
 }
@@ -434,7 +434,7 @@ const unfinished: Rule = ({ state, partitions }) => {
   if (state === "Empty" || partitions.length === 0 || partitions.some(({ lag }) => lag === null)) return false
   const found = partitions.filter(isBehind)
   if (found.length === 0) return { title: "Up to date", tone: "good", text: "The group has finished all records." }
-  const text = `Not finished in ${placesText(found)}: ${plural(lagOf(found), "record")}. Such a record waits for a member, is in work, or is delayed.`
+  const text = `Not finished in ${placesText(found)}: ${plural(lagOf(found), "offset")}. Their records wait for a member, are in work, or are delayed.`
   return { title: "Unfinished records", tone: null, text, records: recordsOf(found) }
 }
 

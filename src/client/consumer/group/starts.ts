@@ -6,7 +6,7 @@ import type { TopicPartition } from "../record-reader.js"
 import type { TopicLives } from "../topic-lives.js"
 import type { TopicLife } from "../../positions/topic-life.js"
 import { AddedPartitions } from "./added-partitions.js"
-import { hasDelaysNote, noteIn, storedIn, withDelaysNote, withNote, withoutNote } from "../../positions/commit-notes.js"
+import { hasDelaysNote, noteIn, storedIn, withNote, withoutNote, withReaderNote } from "../../positions/commit-notes.js"
 import { partitionKey } from "./membership.js"
 import type { CommittedOffset, GroupOffsets, OffsetToCommit } from "./offsets.js"
 
@@ -24,7 +24,8 @@ export interface StartOfPartition extends CommittedOffset {
   readonly life: TopicLife
 }
 
-const isPlain = (metadata: string): boolean => metadata === "" || metadata === withDelaysNote("")
+const isPlain = (metadata: string): boolean =>
+  metadata === "" || metadata === withReaderNote("", hasDelaysNote(metadata))
 
 export class Starts {
   /** Replaces `from` for single topics. */
@@ -174,6 +175,6 @@ export class Starts {
     const firstPartitions = this.#added.firstCountOf(topic)
     const needsNote = firstPartitions !== undefined && this.#fromOf(topic) !== "earliest"
     const noted = needsNote ? withNote(metadata, { firstPartitions, isStart }) : metadata
-    return this.refusesDelays === true ? withDelaysNote(noted) : noted
+    return withReaderNote(noted, this.refusesDelays === true)
   }
 }

@@ -54,6 +54,8 @@ export interface Selection extends Confines {
   /** Undefined: all letters. */
   readonly ids: ReadonlySet<string> | undefined
   readonly signal: AbortSignal | undefined
+  /** Records are appended although other groups may get them. */
+  readonly includeOtherGroups?: boolean
 }
 
 export interface LetterBatch {

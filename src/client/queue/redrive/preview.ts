@@ -14,6 +14,7 @@ import {
 import { withContents } from "./omitted-content.js"
 import { OutdatedLetters } from "./outdated.js"
 import { Progress, progressTopicOf } from "./progress.js"
+import { includeOtherGroupsText, needsConfirmation, othersText, type Reach, reachOf } from "./reach.js"
 import { readQueue, readsRetryTopic } from "./retry-route.js"
 import { jobIdOf } from "./sent-jobs.js"
 
@@ -26,8 +27,8 @@ async function* completeLetters(
     yield* withContents(letters, batch, warn)
 }
 
-/** `isAppended`: its record goes to its own topic, where all groups get it. */
-export type LetterVisitor = (letter: DeadLetter, isAppended: boolean) => void
+/** `reach` is set if its record is appended to its own topic. */
+export type LetterVisitor = (letter: DeadLetter, reach: Reach | undefined) => void
 
 /** Errors: those of `readsRetryTopic`, of the admin client and of a consumer. */
 export async function previewRedrive(
@@ -48,6 +49,7 @@ export async function previewRedrive(
   }
   const leftOut = new LeftOut()
   const counts = { sent: 0, unreadable: 0 }
+  const reaches = new Map<string, Reach>()
   for await (const batch of completeLetters(letters, selection, warn))
     for (const found of groupBy(batch.letters, ({ origin }) => origin.topic).values()) {
       const isAppended =
@@ -58,9 +60,14 @@ export async function previewRedrive(
           reasons?.get(letter) ?? (outdated?.followsFirst(letter, jobIdOf(letter)) ? "replaced" : undefined)
         if (reason !== undefined) leftOut.add(letter, reason)
         else counts[letter.isUnreadable ? "unreadable" : "sent"]++
-        visit?.(letter, isAppended && reason === undefined && !letter.isUnreadable)
+        const { topic } = letter.origin
+        const isCopied = isAppended && reason === undefined && !letter.isUnreadable
+        if (isCopied && !reaches.has(topic)) reaches.set(topic, await reachOf(letters, topic))
+        visit?.(letter, isCopied ? reaches.get(topic) : undefined)
       }
     }
+  for (const reach of reaches.values().filter(needsConfirmation))
+    warn(`${othersText(reach)}, so the redrive needs ${includeOtherGroupsText}`)
   for (const line of [...warnings, ...leftOut.lines(true)])
     letters.client.cluster.env.log.log("warn", line, { groupId: letters.group })
   return { ...counts, ...leftOut.counts }

@@ -7,7 +7,7 @@
 import { groupBy } from "../../../core/base/group-by.js"
 import { backoffMs, pause } from "../../../core/env/waiting.js"
 import { headerPrefix, isTooLarge } from "../../consumer/group/failed-records.js"
-import { ClientError, TimeoutError, TransactionError } from "../../errors.js"
+import { aboutOption, ClientError, TimeoutError, TransactionError } from "../../errors.js"
 import type { Producer } from "../../producer/producer.js"
 import type { ProducerRecord } from "../../producer-record.js"
 import { onlyForHeader, onlyForText, redrivenHeader } from "../../../core/protocol/job-headers.js"
@@ -28,7 +28,7 @@ import { withContents } from "./omitted-content.js"
 import { OutdatedLetters } from "./outdated.js"
 import { Progress, progressTopicOf, redriveGroupOf } from "./progress.js"
 import { ProgressWriter } from "./progress-writer.js"
-import { type Reach, reachOf, reachText } from "./reach.js"
+import { includeOtherGroupsText, needsConfirmation, othersText, type Reach, reachOf, reachText } from "./reach.js"
 import { hasKafkaLetter, openRetryTopic } from "./retry-route.js"
 import { EarlierJobs, jobHeaderOf, jobIdOf, SentJobs } from "./sent-jobs.js"
 
@@ -194,6 +194,7 @@ export class Redrive {
       }
     }
     this.#expectAnnounced(turn, open())
+    this.#expectConfirmed(open())
     const failure = await this.#appendAll(turn, open(), endings)
     const ranges = [...endings.keys()].map(
       ({ record }): OffsetRange => [Number(record.offset), Number(record.offset) + 1],
@@ -229,7 +230,8 @@ export class Redrive {
     if (retryTopic === undefined) {
       const reach = this.#reaches.get(topic) ?? (await reachOf(this.letters, topic))
       this.#reaches.set(topic, reach)
-      this.#warn(`letters are appended to ${topic}, ${reachText(reach)}${how}: ${why}`)
+      if (this.selection.includeOtherGroups || !needsConfirmation(reach))
+        this.#warn(`letters are appended to ${topic}${how}, ${reachText(reach)}: ${why}`)
     }
     return retryTopics.get(kind)
   }
@@ -239,8 +241,18 @@ export class Redrive {
     const other = appended.find(({ origin }) => this.selection.appendedTo?.includes(origin.topic) === false)
     if (other === undefined) return
     const why = writer.refusal?.message ?? "the retry topic cannot be used"
-    const what = `the letters stay open, because all groups of ${other.origin.topic} would get them again: ${why}`
+    const what = `the letters stay open, because their records would be appended to ${other.origin.topic}: ${why}`
     throw new ClientError("POLICY_VIOLATION", `${what}. To accept that, use ottla queue redrive`, false)
+  }
+
+  /** Errors: ClientError. */
+  #expectConfirmed(appended: readonly DeadLetter[]): void {
+    const reach = appended.map(({ origin }) => this.#reaches.get(origin.topic)!).find(needsConfirmation)
+    if (reach === undefined || this.selection.includeOtherGroups) return
+    const why = "Only running queues, and groups that have committed with Ottla 0.8 or later, are known to skip them"
+    const advice = `${reach.isMarked ? `${why}. ` : ""}To accept that, use ${includeOtherGroupsText}`
+    const message = `the letters stay open, because ${othersText(reach)}. ${advice}`
+    throw aboutOption(includeOtherGroupsText, new ClientError("OTHER_GROUPS", message, false))
   }
 
   #jobOf(letter: DeadLetter, jobId: string, topic: string): ProducerRecord {

@@ -138,7 +138,7 @@ const explain = defineCommand({
   docs: {
     brief: "Explain the state and the history of a group",
     fullDescription:
-      "Shows why a group is behind, its members and which of them delays it, its lag for each partition in records and in time, and the latest joins, departures and rebalances with their reasons. If a consumer group is behind, the command measures its speed for 10 to 30 s. Only Ottla's brokers support it.\nExample: ottla group explain billing --bootstrap-server 127.0.0.1:9092",
+      "Shows why a group is behind, its members and which of them delays it, its lag for each partition in offsets and in time, and the latest joins, departures and rebalances with their reasons. If a consumer group is behind, the command measures its speed for 10 to 30 s. Only Ottla's brokers support it.\nExample: ottla group explain billing --bootstrap-server 127.0.0.1:9092",
   },
   parameters: {
     flags: {

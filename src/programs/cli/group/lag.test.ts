@@ -17,7 +17,7 @@ test("a summary of the lag contains the rate since the last refresh", () => {
     clientHost: null,
   })
   assert.equal(summary([row(5n, 10n)], new Map(), 2000), "lag 10")
-  assert.equal(summary([row(205n, 3n)], new Map([["t-0", row(5n, 10n)]]), 2000), "lag 3, 100 records/s committed")
+  assert.equal(summary([row(205n, 3n)], new Map([["t-0", row(5n, 10n)]]), 2000), "lag 3, 100 offsets/s committed")
 })
 
 test("partitions are printed as ranges for each topic", () => {

@@ -1,4 +1,4 @@
-/** `ottla group lag` and `watch`: show how many records a group has not committed yet. */
+/** `ottla group lag` and `watch`: show how many offsets a group has not committed yet. */
 import type { Admin } from "../../../client/index.js"
 import { pause } from "../../../core/env/waiting.js"
 import { NotFoundError } from "../../command/errors.js"
@@ -108,5 +108,5 @@ export function summary(rows: readonly LagRow[], before: ReadonlyMap<string, Lag
     const last = before.get(`${row.topic}-${row.partition}`)?.committed ?? row.committed
     return row.committed === null || last === null || last === undefined ? sum : sum + (row.committed - last)
   }, 0n)
-  return `lag ${total}, ${Math.round((Number(committed) * 1000) / intervalMs)} records/s committed`
+  return `lag ${total}, ${Math.round((Number(committed) * 1000) / intervalMs)} offsets/s committed`
 }

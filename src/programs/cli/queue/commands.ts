@@ -187,6 +187,11 @@ const redrive = defineCommand({
         brief: "Also send the dead letters that are replaced, cancelled or outdated",
         default: false,
       },
+      includeOtherGroups: {
+        kind: "boolean",
+        brief: "Send them although groups of other clients may get the records again",
+        default: false,
+      },
       dryRun,
     },
     aliases: listingAliases,

@@ -5,6 +5,7 @@ import { isNotFound } from "../../../client/cluster/routing.js"
 import type { DeadLetter, DeadLetters } from "../../../client/index.js"
 import { findLetters } from "../../../client/queue/find-letters.js"
 import { includeOutdatedText } from "../../../client/queue/redrive/left-out.js"
+import { includeOtherGroupsText } from "../../../client/queue/redrive/reach.js"
 import { plural } from "../../../core/base/format.js"
 import { UsageError } from "../../command/errors.js"
 import type { OutputForm } from "../forms.js"
@@ -28,6 +29,7 @@ export interface DropFlags extends LetterFlags {
 
 export interface RedriveFlags extends DropFlags {
   readonly includeOutdated: boolean
+  readonly includeOtherGroups: boolean
 }
 
 /** Characters of a value in a table. */
@@ -127,12 +129,12 @@ export const peek = (
 
 export function redrive(
   io: Io,
-  { deadLetterTopic, max, id: ids, dryRun, includeOutdated, ...flags }: RedriveFlags,
+  { deadLetterTopic, max, id: ids, dryRun, includeOutdated, includeOtherGroups, ...flags }: RedriveFlags,
   group: string,
 ): Promise<number> {
   const command = async (session: Session): Promise<number> => {
     const letters = await lettersOf(session, group, deadLetterTopic)
-    const result = await letters[dryRun ? "preview" : "redrive"]({ max, ids, includeOutdated })
+    const result = await letters[dryRun ? "preview" : "redrive"]({ max, ids, includeOutdated, includeOtherGroups })
     const { sent, unreadable, outdated = 0, replaced = 0, cancelled = 0 } = result
     if (unreadable > 0) session.say(`dead letters without content, which cannot be sent back: ${unreadable}`)
     const verb = dryRun ? "would be" : sent === 1 ? "was" : "were"
@@ -140,7 +142,11 @@ export function redrive(
     const data = { sent, unreadable, outdated, replaced, cancelled, dryRun }
     return printChanges(io, [{ name: group, done, data }], flags.output)
   }
-  return runSession(io, flags, command, { logger: commandLogger(io, [[includeOutdatedText, "--include-outdated"]]) })
+  const logger = commandLogger(io, [
+    [includeOutdatedText, "--include-outdated"],
+    [includeOtherGroupsText, "--include-other-groups"],
+  ])
+  return runSession(io, flags, command, { logger })
 }
 
 export const drop = (

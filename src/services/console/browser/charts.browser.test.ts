@@ -24,7 +24,7 @@ test("a load shows in the charts of its topic, as lines and as text, in both the
   await c.open(`topics/${topic}?tab=charts`)
   const producer = c.client.producer({ linger: 20 })
   let isShown = false
-  const shown = ["Records per second", "Bytes per second", "Lag in records", ...(isKafka ? [] : ["Write latency"])].map(
+  const shown = ["Records per second", "Bytes per second", "Lag in offsets", ...(isKafka ? [] : ["Write latency"])].map(
     (name) =>
       chartOf(c, name)
         .getByRole("img", { name: /highest (?:[1-9]|0\.)/ })
@@ -33,7 +33,7 @@ test("a load shows in the charts of its topic, as lines and as text, in both the
   const waited = Promise.all(shown).finally(() => (isShown = true))
   while (!isShown) await producer.send({ topic, value: "x".repeat(100) })
   await waited
-  assert.match(await chartOf(c, "Lag in records").innerText(), new RegExp(`${group} [1-9]`))
+  assert.match(await chartOf(c, "Lag in offsets").innerText(), new RegExp(`${group} [1-9]`))
   assert.equal(await c.page.getByText("so it is estimated").count(), isKafka ? 1 : 0)
 
   const records = chartOf(c, "Records per second")

@@ -37,7 +37,7 @@ test("the list leads to a group without members, whose page says how much waits"
     .getByRole("link", { name: group })
     .click()
   await reasons(c)
-    .getByText(/No consumer is connected to this group. 6 records are waiting. The oldest is/)
+    .getByText(/No consumer is connected to this group. Its lag is 6 offsets. The oldest is/)
     .waitFor()
   await c.checkAccessibility()
   await c.page.getByRole("link", { name: "Rebalances" }).click()

@@ -4,6 +4,7 @@ import { quickAdmin } from "../../../client/admin/diagnosis/inquirer.js"
 import type { DeadLetter } from "../../../client/queue/dead-letters.js"
 import { placeOfId } from "../../../client/queue/redrive/letters.js"
 import { needsOrigin } from "../../../client/queue/redrive/omitted-content.js"
+import { needsConfirmation, othersText, type Reach } from "../../../client/queue/redrive/reach.js"
 import { plural } from "../../../core/base/format.js"
 import type { UserClients } from "../handler.js"
 import { Decoder } from "../records/decoder.js"
@@ -65,19 +66,27 @@ function endsOf(ids: readonly string[]): number[] {
   return ends
 }
 
+const othersOf = (reach: Reach): string | undefined =>
+  needsConfirmation(reach)
+    ? othersText(reach)
+    : reach.isMarked
+      ? undefined
+      : `all groups of ${reach.topic} get the records again`
+
 async function redriveOf(clients: UserClients, input: RedriveInput, below?: readonly number[]): Promise<Redrive> {
   const topicId = await topicIdOf(clients, input.topic)
-  const [ids, appendedTo] = [new Set<string>(), new Set<string>()]
-  const counts = await lettersOf(clients, input).preview(optionsOf(input), below, ({ id, origin }, isAppended) => {
+  const [ids, reaches] = [new Set<string>(), new Set<Reach>()]
+  const counts = await lettersOf(clients, input).preview(optionsOf(input), below, ({ id }, reach) => {
     ids.add(id)
-    if (isAppended) appendedTo.add(origin.topic)
+    if (reach !== undefined) reaches.add(reach)
   })
   const { sent, unreadable, outdated = 0, replaced = 0, cancelled = 0 } = counts
   return {
     topicId,
     ids: [...ids].sort(),
     counts: { sent, unreadable, outdated, replaced, cancelled },
-    appendedTo: [...appendedTo].sort(),
+    appendedTo: Array.from(reaches, ({ topic }) => topic).sort(),
+    others: [...reaches].flatMap((reach) => othersOf(reach) ?? []).sort(),
   }
 }
 
@@ -104,11 +113,15 @@ export const letterActions = {
         ids: v.pipe(v.array(letterId), v.maxLength(redrivenLettersMax)),
         counts: v.strictObject({ sent: count, unreadable: count, outdated: count, replaced: count, cancelled: count }),
         appendedTo: v.array(name),
+        others: v.array(v.string()),
       }),
       holds: async (clients, input, state) => isSame(await redriveOf(clients, input, endsOf(state.ids)), state),
     },
-    apply: (clients, input, { ids, appendedTo }) =>
-      lettersOf(clients, input).redriveWithin({ below: endsOf(ids), appendedTo }, optionsOf(input)),
+    apply: (clients, input, { ids, appendedTo, others }) =>
+      lettersOf(clients, input).redriveWithin(
+        { below: endsOf(ids), appendedTo },
+        { ...optionsOf(input), includeOtherGroups: others.length > 0 },
+      ),
   }),
   ...previewed("letters.drop", {
     input: v.strictObject({ group: name, topic: name, id: letterId }),

@@ -108,8 +108,10 @@ export interface ChosenLetters {
 
 export interface Redrive extends ChosenLetters {
   readonly counts: RedriveCounts
-  /** The topics to which records are appended, so that all their groups get them again. */
+  /** The topics to which records are appended. */
   readonly appendedTo: readonly string[]
+  /** For each of them in which other groups get the records too, a text that names these. */
+  readonly others: readonly string[]
 }
 
 /** `letter`: the one that `id` names, if it is open. */

@@ -21,7 +21,7 @@ const units: Readonly<Record<Chart["unit"], { name: string; text: Text; tickText
   "records/s": { name: " per second", text: recordRateText, tickText: compact },
   "bytes/s": { name: " per second", text: byteRateText, tickText: bytesText },
   ms: { name: "", text: durationText, tickText: durationText },
-  records: { name: " in records", text: countText, tickText: compact },
+  records: { name: " in offsets", text: countText, tickText: compact },
   jobs: { name: "", text: countText, tickText: compact },
 }
 

@@ -84,7 +84,7 @@ function Summary({ group }: { readonly group: Group }) {
     <Facts
       facts={{
         State: state,
-        "Lag in records": `${isPartial ? "at least " : ""}${countText(lag)}`,
+        "Lag in offsets": `${isPartial ? "at least " : ""}${countText(lag)}`,
         "Lag in time":
           lag === null || (!isComplete && oldestMs === 0)
             ? "–"

@@ -18,7 +18,7 @@ const topicColumns: readonly Column<TopicRates>[] = [
 
 const groupColumns: readonly Column<Activity["groups"][number]>[] = [
   { title: "Group", value: ({ group }) => group, show: ({ group }) => <a href={href(["groups", group])}>{group}</a> },
-  { title: "Lag in records", isNumber: true, width: 9, value: ({ lag }) => countText(lag) },
+  { title: "Lag in offsets", isNumber: true, width: 9, value: ({ lag }) => countText(lag) },
 ]
 
 const brokerEvents = {

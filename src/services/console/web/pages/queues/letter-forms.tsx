@@ -37,7 +37,7 @@ const unsentTexts = ({ unreadable, outdated = 0, replaced = 0, cancelled = 0 }: 
     cancelled > 0 && `Closed because they are cancelled: ${countText(cancelled)}.`,
   ].flatMap((text) => text || [])
 
-function Route({ ids, counts, appendedTo }: Planned) {
+function Route({ ids, counts, appendedTo, others }: Planned) {
   if (ids.length === 0) return null
   return (
     <>
@@ -46,11 +46,12 @@ function Route({ ids, counts, appendedTo }: Planned) {
         {unsentTexts(counts).join(" ")}
         {ids.length === redrivenLettersMax && " One action takes no more letters."}
       </p>
-      {appendedTo.length > 0 ? (
+      {others.length > 0 ? (
         <Note tone="warn">
-          Records are appended to {appendedTo.join(", ")}.{" "}
-          <strong>All other groups that read there get them again too.</strong>
+          Records are appended to {appendedTo.join(", ")}, so <strong>{others.join("; ")}</strong>.
         </Note>
+      ) : appendedTo.length > 0 ? (
+        <p>Records are appended to {appendedTo.join(", ")}, where the other groups skip them.</p>
       ) : (
         counts.sent > 0 && <p>They go through its retry topic, so no other group gets them.</p>
       )}
