@@ -195,11 +195,13 @@ for (const [resourceType, resourceName, operation] of [
       const acl = { principal: "User:*", resourceType, resourceName, operation }
       assert.ifError((await world.client.admin().createAcls([acl]))[0]!.error)
       await world.fail(["a"])
-      await world.deadLetters.preview({}, undefined, (_, is) => assert.equal(is, resourceType === "topic"))
+      await world.deadLetters.preview({}, undefined, (_, reach) =>
+        assert.equal(reach !== undefined, resourceType === "topic"),
+      )
       await assert.rejects(world.deadLetters.redriveWithin({ appendedTo: [] }, {}), /the letters stay open/)
       for (const sent of [1, 0]) assert.equal((await world.deadLetters.redrive()).sent, sent)
       assert.deepEqual([seen(await world.queue().receive()), (await stored(broker)).length], [["a1"], 2])
-      assert.match(warnings.join(), /appended to q, where all groups get them again/)
+      assert.match(warnings.join(), /appended to q.*after newer records/)
     },
     { settings: openAcls },
   )

@@ -174,7 +174,7 @@ const redrive = defineCommand({
   docs: {
     brief: "Give the dead letters of a group to this group again",
     fullDescription:
-      "A queue gets each of them once. For other groups they are appended to their topics, where all groups get them. Letters whose unique jobs are replaced or cancelled, or whose keys have changed in a compacted topic, are closed without being sent; --dry-run names them.\nExample: ottla queue redrive resizers",
+      "A queue gets each of them once. For consumers they are appended to their topics, where Ottla's other groups skip them. Letters whose unique jobs are replaced or cancelled, or whose keys have changed in a compacted topic, are closed without being sent; --dry-run names them.\nExample: ottla queue redrive resizers",
   },
   parameters: {
     flags: {

@@ -50,12 +50,15 @@ test("peek says when there are more letters than it shows", async () => {
   assert.deepEqual([JSON.parse(all.out).length, all.err], [101, ""])
 })
 
-test("single letters are dropped or sent back, with a warning if all groups get them", async () => {
+test("single letters are dropped or sent back, with a confirmation if another group gets them", async () => {
   const headers = ["group=d", "topic=back", "partition=0", "offset=0"].map((each) => `-H __dlq.errors.${each}`)
   await ok(`ottla topic create back -p 1 && seq 3 | ottla produce d.dead-letters ${headers.join(" ")}`)
   const dropped = await first("ottla queue drop d --id 0:0")
   assert.deepEqual([Object.keys(dropped), dropped.dropped], [jsonKeys["queue drop"], 1])
-  assert.match((await broker.shell("ottla queue redrive d --id 0:1")).err, /appended to back, where all groups/)
+  await ok("ottla kafka-consumer-groups --reset-offsets --group java --topic back --to-earliest --execute")
+  assert.match((await broker.shell("ottla queue redrive d --id 0:1")).err, /the group java .* --include-other-groups$/m)
+  const confirmed = await broker.shell("ottla queue redrive d --id 0:1 --include-other-groups")
+  assert.match(confirmed.err, /appended to back, so the group java/)
   assert.equal((await first("ottla queue peek d")).id, "0:2")
 })
 
