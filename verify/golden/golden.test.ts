@@ -30,6 +30,12 @@ const corrections: Record<string, Record<number, Shown[]>> = {
   "table-self-join-delete": { 1: [out("a", null, 2)] },
 }
 
+/** Ottla's outputs where docs/reference/streams-java.md states another rule, although Java's answer is no defect. */
+const statedDifferences: Record<string, Record<number, Shown[]>> = {
+  // A record without a value adds nothing, and closes no window.
+  "tumbling-null-key-and-value": { 3: [], 4: [], 5: [out("a", "134", 4, 0, 10)] },
+}
+
 /** Java drops a record of these cases that lacks a key. Ottla stops, and has the same answers if it is skipped. */
 const withMissingKeys = [
   "aggregate",
@@ -63,9 +69,9 @@ for (const golden of cases)
     // Without a changelog there is nothing to restore, and schedules of the wall clock start again.
     if (options.restarts && golden.topology.some(({ logged, clock }) => logged === false || clock === "wall")) continue
     test(`the case ${golden.name} ${rule}`, async () => {
-      const corrected = corrections[golden.name]
+      const corrected = corrections[golden.name] ?? statedDifferences[golden.name]
       if (corrected === undefined) return assert.deepEqual(await runCase(golden, options), [])
-      assert.ok(golden.quirk)
+      assert.ok(golden.quirk || golden.name in statedDifferences)
       const outputs = golden.outputs!.map((records, index) => corrected[index] ?? records)
       const differences = await runCase({ ...golden, outputs }, options)
       assert.deepEqual(

@@ -184,7 +184,10 @@ export class CaseTopology {
                 value: from.value,
                 ...(step.window
                   ? { grace: 0, ...step.window, otherValue: other.value }
-                  : { grace: step.grace, ...((other.node as AnyTable).table.isVersioned ? { beforeFirstRow: "none" } : { row: "current" }) }),
+                  : {
+                      grace: step.grace,
+                      ...((other.node as AnyTable).table.isVersioned ? { beforeFirstRow: "none" } : { row: "current" }),
+                    }),
               }
         return next(stream[step.op as "join"](other.node as AnyTable, joiner, options), typeOf(step))
       }
