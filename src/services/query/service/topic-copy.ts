@@ -128,12 +128,14 @@ export class TopicCopy {
     const { name, topicId, partitions } = this.topic
     // The lookup may still have the id of an earlier topic with this name.
     if ((await lookup.find(name)).topicId !== topicId) lookup.cluster.forget(name)
-    const [starts, ends, highWatermarks] = await Promise.all([
+    const [starts, highWatermarks] = await Promise.all([
       offsetsOf(lookup, name, partitions, earliestTimestamp),
-      offsetsOf(lookup, name, partitions, latestTimestamp, "read_committed"),
       offsetsOf(lookup, name, partitions, latestTimestamp),
     ])
     this.highWatermarks = highWatermarks
+    const ends = this.hasReached(highWatermarks)
+      ? highWatermarks
+      : await offsetsOf(lookup, name, partitions, latestTimestamp, "read_committed")
     if (this.#positions.length === 0) this.#positions = starts.map((start) => ({ offset: start, epoch: -1, start }))
     if (this.#positions.some(({ start }, partition) => start < starts[partition]!)) await this.#purge(starts)
     for (const [partition, position] of this.#positions.entries()) {
