@@ -104,7 +104,9 @@ export async function* mergedRecords(
 ): AsyncGenerator<Batch> {
   const follows = extent === "follow" || extent === "followInOrder"
   const byTopic = new Map(
-    await Promise.all([...topics].map(async ([topic, from]) => [topic, await queuesOf(admin, topic, from, extent)] as const)),
+    await Promise.all(
+      [...topics].map(async ([topic, from]) => [topic, await queuesOf(admin, topic, from, extent)] as const),
+    ),
   )
   let queues = [...byTopic.values()].flat()
   const paused = new Set<Queue>()
@@ -137,7 +139,9 @@ export async function* mergedRecords(
   let looksAtMs = follows ? env.clock.monotonicMs() + partitionCheckMs : Number.POSITIVE_INFINITY
   const look = async (): Promise<void> => {
     looksAtMs = Number.POSITIVE_INFINITY
-    const found = [...byTopic].map(([topic, { length }]) => queuesOf(admin, topic, { kind: "earliest" }, extent, length))
+    const found = [...byTopic].map(([topic, { length }]) =>
+      queuesOf(admin, topic, { kind: "earliest" }, extent, length),
+    )
     added = (await Promise.all(found.map((each) => each.catch(withoutPartitions)))).flat()
     looksAtMs = env.clock.monotonicMs() + partitionCheckMs
   }

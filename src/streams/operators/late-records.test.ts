@@ -11,8 +11,20 @@ const grouped = (app: Topology) => app.stream(events!).groupByKey()
 /** Each builds an operator, and has the time of a record that is late for it when both topics are at 1,000. */
 const operators: Record<string, [build: (app: Topology) => unknown, lateMs: number]> = {
   "a tumbling window": [(app) => grouped(app).windowedBy(tumbling(10, noGrace)).count(), 500],
-  "several hopping windows": [(app) => grouped(app).windowedBy(hopping(30, 10, noGrace)).count(), 500],
-  "some of its hopping windows": [(app) => grouped(app).windowedBy(hopping(30, 10, noGrace)).count(), 985],
+  "several hopping windows": [
+    (app) =>
+      grouped(app)
+        .windowedBy(hopping(30, 10, noGrace))
+        .count(),
+    500,
+  ],
+  "some of its hopping windows": [
+    (app) =>
+      grouped(app)
+        .windowedBy(hopping(30, 10, noGrace))
+        .count(),
+    985,
+  ],
   "a sliding window": [(app) => grouped(app).windowedBy(sliding(10, noGrace)).count(), 500],
   "some of its sliding windows": [(app) => grouped(app).windowedBy(sliding(10, noGrace)).count(), 995],
   "a session": [(app) => grouped(app).windowedBy(session(10, noGrace)).count(), 500],

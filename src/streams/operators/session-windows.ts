@@ -17,7 +17,11 @@ export function aggregateSessions(
   const ignoringFrom = ignoresEmptyFrom(step, store, closing)
   const takesEmpty = ({ key, timestamp }: Message): boolean => {
     if (ignoringFrom === 0) return false
-    const [next] = store.ofKey(store.keys.encode(key), Math.max(timestamp - gapMs, store.keptFrom), Number.POSITIVE_INFINITY)
+    const [next] = store.ofKey(
+      store.keys.encode(key),
+      Math.max(timestamp - gapMs, store.keptFrom),
+      Number.POSITIVE_INFINITY,
+    )
     return next !== undefined && store.keyOf(next.id, key).start < Math.min(ignoringFrom, timestamp + gapMs + 1)
   }
   const aggregateRecord = (record: Message, add: Adder, closeTime: number): void => {

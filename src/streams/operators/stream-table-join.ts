@@ -28,7 +28,11 @@ export interface TableJoin {
     | undefined
 }
 
-export function joinTable(step: Step, lookup: Lookup, { keyOf, joiner, isLeft, versions, grace }: TableJoin): Processor {
+export function joinTable(
+  step: Step,
+  lookup: Lookup,
+  { keyOf, joiner, isLeft, versions, grace }: TableJoin,
+): Processor {
   const join = ({ key, value, timestamp, headers }: Message, tableKey: unknown): void => {
     const row = tableKey === null ? undefined : lookup(tableKey, timestamp)
     if (row !== undefined || isLeft)

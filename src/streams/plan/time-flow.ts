@@ -22,7 +22,12 @@ export const topicsBefore = (applicationId: string, nodes: readonly GraphNode[])
 export const closesByTime = (node: GraphNode): boolean =>
   node.kind === "suppress" || (node.stores?.() ?? []).some((store) => store.expires === true)
 
-export function timeFlowOf(plan: Plan, partitionCount: (topic: string) => number | undefined): TimeFlow {
+/** `hasIdleTimeout`: time also advances without records, so a window must learn of any backlog before it. */
+export function timeFlowOf(
+  plan: Plan,
+  partitionCount: (topic: string) => number | undefined,
+  hasIdleTimeout = false,
+): TimeFlow {
   const { applicationId } = plan
   const nodes = plan.subtopologies.flatMap((each) => each.nodes)
   const allFeeders = new Map<string, string[]>()
@@ -34,6 +39,7 @@ export function timeFlowOf(plan: Plan, partitionCount: (topic: string) => number
   /** All records come from one partition by one way, so they keep their order. */
   const isOrdered = (topic: string): boolean => {
     const before = allFeeders.get(topic) ?? []
+    if (hasIdleTimeout) return before.length === 0
     return before.every((each) => before.length === 1 && partitionCount(each) === 1 && isOrdered(each))
   }
 

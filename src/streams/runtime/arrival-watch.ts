@@ -88,7 +88,9 @@ export class ArrivalWatch {
     const { clock, log } = this.parts.env
     if (this.#isClosed || clock.monotonicMs() < this.#warnsAtMs) return
     this.#warnsAtMs = clock.monotonicMs() + warningPauseMs
-    log.log("warn", "joins wait until the ends of their tables and the progress of other tasks can be read", { error: thrownText(error) })
+    log.log("warn", "joins wait until the ends of their tables and the progress of other tasks can be read", {
+      error: thrownText(error),
+    })
   }
 
   close(): void {

@@ -71,7 +71,9 @@ export class Arrivals {
     const found = writers.get(topic)
     const writer = later.includes(topic) || found?.applicationId === own?.applicationId ? undefined : found
     await Promise.all([
-      ...feeders.map(async (each) => this.#committed(own!.applicationId, each, await this.endsOf(each, isStable, path))),
+      ...feeders.map(async (each) =>
+        this.#committed(own!.applicationId, each, await this.endsOf(each, isStable, path)),
+      ),
       writer && this.#written(topic, writer, isStable, path),
     ])
     // The committed records of one task can follow the open transaction of another.

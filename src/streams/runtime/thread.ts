@@ -218,7 +218,7 @@ export class StreamThread {
       advanced: () => loop.stir(),
       failed: this.#fail,
     })
-    const upstream: UpstreamWatch = new UpstreamWatch({ env, plan, topics, arrivals }, this.#admin, {
+    const upstream: UpstreamWatch = new UpstreamWatch({ env, plan, topics, arrivals, settings }, this.#admin, {
       tasks: () => tasks.all,
       advanced: () => loop.woken(),
       failed: this.#fail,

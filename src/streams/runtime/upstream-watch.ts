@@ -69,13 +69,14 @@ export class UpstreamWatch {
   #isClosed = false
 
   constructor(
-    private readonly parts: Pick<SlotParts, "env" | "plan" | "topics" | "arrivals">,
+    private readonly parts: Pick<SlotParts, "env" | "plan" | "topics" | "arrivals" | "settings">,
     private readonly admin: Admin,
     private readonly events: WatchEvents,
   ) {}
 
   get flow(): TimeFlow {
-    return timeFlowOf(this.parts.plan, (topic) => this.parts.topics.partitionCount(topic))
+    const { plan, topics, settings } = this.parts
+    return timeFlowOf(plan, (topic) => topics.partitionCount(topic), settings.idleTimeoutMs !== undefined)
   }
 
   /** A task waits. */
