@@ -90,9 +90,9 @@ export class Step {
     const { onError, deadLetterTopic } = options
     for (let more = 1; more < windows; more++) counts.drop("late")
     if (record === undefined || deadLetterTopic === undefined || onError === "stop" || onError === "skip")
-      return this.drop("late")
+      return void this.drop("late")
     const failure: Failure = { kind: "late", operator: this.node.name, record, error: new Error(lateText) }
-    if (!wantsLetter(onError, failure)) return this.drop("late")
+    if (!wantsLetter(onError, failure)) return void this.drop("late")
     task.host.send(deadLetter(deadLetterTopic, failure, task.host.wallMs()))
     counts.drop("late", failure)
   }

@@ -37,7 +37,7 @@ export function aggregateSessions(
     }
     const start = Math.min(timestamp, ...near.map(({ window }) => window.start))
     const end = Math.max(timestamp, ...near.map(({ window }) => window.end))
-    if (end < closeTime || end < store.keptFrom) return step.late()
+    if (end < closeTime || end < store.keptFrom) return void step.late()
 
     let aggregate: unknown = aggregation.initial?.() ?? null
     for (const { row } of near) {

@@ -33,7 +33,7 @@ for (const windows of [tumblings, hopping(10, 5, noGrace), sliding(10, noGrace),
     for (const timestamp of [1, 500]) await driver.send(events, { key: "a", value: null, timestamp })
     assert.deepEqual(await driver.read(counts), [])
     await driver.send(events, { key: "a", value: "two", timestamp: 1 })
-    assert.match((await driver.read(counts))[0]!.value, /^2 from/)
+    assert.match((await driver.read(counts))[0]!.value!, /^2 from/)
   })
 
 for (const windows of [tumblings, sessions])
