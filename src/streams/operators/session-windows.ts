@@ -17,7 +17,11 @@ export function aggregateSessions(
   const ignoringFrom = ignoresEmptyFrom(step, store, closing)
   const takesEmpty = ({ key, timestamp }: Message): boolean => {
     if (ignoringFrom === 0) return false
-    const [next] = store.ofKey(store.keys.encode(key), Math.max(timestamp - gapMs, store.keptFrom), Number.POSITIVE_INFINITY)
+    const [next] = store.ofKey(
+      store.keys.encode(key),
+      Math.max(timestamp - gapMs, store.keptFrom),
+      Number.POSITIVE_INFINITY,
+    )
     return next !== undefined && store.keyOf(next.id, key).start < Math.min(ignoringFrom, timestamp + gapMs + 1)
   }
   const aggregateRecord = (record: Message, add: Adder, closeTime: number): void => {
@@ -33,7 +37,7 @@ export function aggregateSessions(
     }
     const start = Math.min(timestamp, ...near.map(({ window }) => window.start))
     const end = Math.max(timestamp, ...near.map(({ window }) => window.end))
-    if (end < closeTime || end < store.keptFrom) return step.late()
+    if (end < closeTime || end < store.keptFrom) return void step.late()
 
     let aggregate: unknown = aggregation.initial?.() ?? null
     for (const { row } of near) {
