@@ -55,7 +55,7 @@ test("single letters are dropped or sent back, with a confirmation if another gr
   await ok(`ottla topic create back -p 1 && seq 3 | ottla produce d.dead-letters ${headers.join(" ")}`)
   const dropped = await first("ottla queue drop d --id 0:0")
   assert.deepEqual([Object.keys(dropped), dropped.dropped], [jsonKeys["queue drop"], 1])
-  await ok("ottla kafka-consumer-groups --reset-offsets --group java --topic back --to-earliest --execute")
+  await ok("ottla group seek java --topic back --to earliest")
   assert.match((await broker.shell("ottla queue redrive d --id 0:1")).err, /the group java .* --include-other-groups$/m)
   const confirmed = await broker.shell("ottla queue redrive d --id 0:1 --include-other-groups")
   assert.match(confirmed.err, /appended to back, so the group java/)
