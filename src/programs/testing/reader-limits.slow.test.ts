@@ -39,9 +39,8 @@ test("eachMessage: a reset to the end is committed, so a restart skips nothing m
       await s.wait(1_000)
       node.crash("kill")
     }
-    await runAndKill("a")
     await s.send("bulk", 0, 5)
-    await s.client.admin().deleteRecords([{ topic: "bulk", partition: 0, before: 2n }])
+    await s.client.admin().alterGroupOffsets("g", [{ topic: "bulk", partition: 0, offset: 100n }])
     await runAndKill("b")
     const key = await s.send("bulk")
     await runAndKill("c")

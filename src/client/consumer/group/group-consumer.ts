@@ -189,6 +189,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
       this.wakeUp()
     })
     this.#topics.look()
+    if (starts.isAtEnd) this.#startWatch.look()
     this.#loop.stir()
   }
 
