@@ -138,7 +138,7 @@ export class Starts {
       const isNoted = this.#added.isNoted(each.topic)
       // A group that never commits would read all of the partition again after each rebalance.
       const isNew = this.#added.has(each) && (isNoted || givenUpAt === undefined)
-      const hasLostCommit = each.offset < 0 && hadCommit[index]!
+      const hasLostCommit = each.offset < 0 && hadCommit[index]! && !life.isSuccessor
       const first = life.isSuccessor ? "earliest" : from
       return {
         ...each,
@@ -147,7 +147,8 @@ export class Starts {
         stored: storedIn(each.metadata),
         life,
         hasLostCommit,
-        from: isNew || hasLostCommit ? "earliest" : (givenUpAt ?? -1) >= 0 ? givenUpAt! : first,
+        // A transaction can commit this start only if its offset is known.
+        from: hasLostCommit ? 0 : isNew ? "earliest" : (givenUpAt ?? -1) >= 0 ? givenUpAt! : first,
         lacksNote: from !== "earliest" && !isNoted && each.offset >= 0 && isPlain(each.metadata),
         isStartMark: isStartMark && !isOverruled,
       }
