@@ -150,8 +150,8 @@ export class QueueDefiner {
     const { cluster, admin, signal } = this
     const { group } = this.#definition
     if (!this.#hasStart) this.#fromStart = !this.#keepsStart && !(await hasOwn(admin, group, resetSetting, signal))
-    const fromStart = this.#fromStart || this.#hasBegun
-    const result = await defineQueue(cluster, this.#definition, { fromStart, isRepeated }, signal)
+    const how = { fromStart: this.#fromStart || this.#hasBegun, isRepeated }
+    const result = await defineQueue(cluster, this.#definition, how, signal)
     const isStored = !(result instanceof BrokerError)
     this.#hasBegun ||= isStored
     if (!isStored && memberErrors.includes(result.errorCode)) return undefined
