@@ -69,14 +69,14 @@ export class StartWatch {
     this.#insideSinceMs = isInside ? (this.#insideSinceMs ?? nowMs) : undefined
     const own = this.processed.all
     const isLookedUp = !own.some(({ committed, position }) => committed < 0 && position.reset === "latest")
-    // A member is accepted a moment before it takes its partitions, so one without any must have been inside for a while.
+    // A member is accepted a moment before it takes its partitions, so one without any waits a while.
     const isSettled = isInside && (own.length > 0 || nowMs >= this.#insideSinceMs! + lookAgainMs)
     if (isLookedUp && (isSettled || member.isKeptOut())) {
       const isOverdue = nowMs >= (this.#insideSinceMs ?? nowMs) + othersMsMax
       this.#isLookedUp = true
       this.#isStored = storesStarts && this.uncommitted.length === 0 && (isOverdue || !starts.lacksCommitBeside(own))
     }
-    if (storesStarts ? this.#isStored : this.#isLookedUp) return this.#wake()
+    if (storesStarts ? this.#isStored : this.#isLookedUp) return void this.#wake()
     this.#timer ??= this.env.timers.after(lookAgainMs, () => inBackground(this.env, "storing starts", this.#retry()))
   }
 
