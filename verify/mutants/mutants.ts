@@ -14,6 +14,7 @@ import { mirrorMutants } from "./mirror-mutants.js"
 import { operationsMutants } from "./operations-mutants.js"
 import { pagesMutants } from "./pages-mutants.js"
 import { queueMutants } from "./queue-mutants.js"
+import { readersMutants } from "./readers-mutants.js"
 import { readingMutants } from "./reading-mutants.js"
 import { shareMutants } from "./share-mutants.js"
 import { streamsMutants } from "./streams-mutants.js"
@@ -46,6 +47,7 @@ export interface Mutant {
     | "copies"
     | "groups"
     | "reading"
+    | "readers"
     | "cluster"
     | "operations"
     | "transactions"
@@ -362,6 +364,7 @@ export const mutants: readonly Mutant[] = [
   ...lastingMutants,
   ...groupMutants,
   ...readingMutants,
+  ...readersMutants,
   ...queueMutants,
   ...mirrorMutants,
   ...tieredMutants,

@@ -5,13 +5,16 @@ import { readers, readersWorkload, storyOfSeed, storyWorkload } from "./readers-
 import { textOf } from "./readers/story.js"
 import { runSeed } from "./workload.js"
 
-/** Shrunk stories in which 0.7 has broken the contract. */
+/** Shrunk stories that have broken the contract. */
 const stories = {
   "a reader from the end skips no record after its start": [
     "HTTP polls, latest, 1: start, send 0",
     "HTTP polls without holds, latest, 1: start, kill, import 0",
     "run, latest, 1: start, wait, seek 0, grow, send 1",
     "eachMessage, latest, 1: start, old 0, wait, stop, old 0, old 0, trim 3",
+    "process, latest, 2: start, recreate, join",
+    "saved query, latest, 1: start, send 0, kill",
+    "push query, latest, 1: send 0, start, recreate, send 0",
     "ottla consume, latest, 1: start, send 0, wipe, send 0",
   ],
   "an open transaction hides no acknowledged row": [
@@ -29,14 +32,17 @@ const stories = {
     "run, earliest, 1: import 0, import 0, start, wait, seek 3",
   ],
   "a redrive reaches only its own group": ["run, earliest, 1: send 0, redrive"],
-  "a graceful stop repeats nothing": ["batches, earliest, 1: start, interrupt 0"],
+  "a graceful stop repeats nothing": [
+    "batches, earliest, 1: send 0, send 0, send 0, start, pass 1, pass 1, pass 1, stop",
+  ],
   "a rebalance ends no pause": ["run, earliest, 2: start, pause 0, pause 1, join, send 0, send 1"],
 }
 
 for (const [rule, texts] of Object.entries(stories))
   test(rule, async () => {
     for (const text of texts)
-      for (const seed of ["1", "2", "10"]) assert.equal((await runSeed(storyWorkload(text), seed)).error, undefined, text)
+      for (const seed of ["1", "2", "10"])
+        assert.equal((await runSeed(storyWorkload(text), seed)).error, undefined, text)
   })
 
 test("each reader keeps the contract in generated stories", async () => {
