@@ -86,19 +86,44 @@ rule("a commit without offsets is refused while polls hold", { workers: 0 }, asy
 rule(
   "a seek moves an empty group, and no commit of earlier records undoes it in a running one",
   { workers: 0 },
-  async (worker) => {
+  async (worker, g) => {
     await worker.seek(5)
     await worker.subscribe()
     await worker.subscribe()
-    assert.deepEqual(await worker.offsets(), [5, 6, 7, 8])
+    assert.deepEqual([await worker.offsets(), await worker.offsets()], [[5, 6, 7, 8], []])
     await worker.seek(1)
-    assert.deepEqual(await worker.offsets(), [])
+    const { status, json } = await g.get("/consumers/g/poll")
+    assert.deepEqual([status, json.type], [409, "urn:ottla:problem:rebalance"])
+    assert.match(String(json.remedy), /\{"t":\{"0":9\}\}/)
     assert.deepEqual((await worker.commit(9)).offsets, { t: { 0: 1 } })
     assert.deepEqual(await worker.offsets(), [1, 2, 3, 4])
     await worker.seek(3)
     assert.deepEqual(await worker.offsets(), [3, 4, 5, 6], "a worker gives records back")
   },
 )
+
+for (const workers of [1, 2])
+  rule(
+    `a worker that waits in a poll gets a held partition after a seek only at its commit (${workers} subscriptions)`,
+    { workers },
+    async (worker, g) => {
+      await worker.poll()
+      const waiting = worker.offsets()
+      await g.t.passTime(100)
+      await worker.seek(6)
+      assert.deepEqual([await waiting, await worker.offsets()], [[], []])
+      await worker.commit(4)
+      assert.deepEqual(await worker.offsets(), [6, 7, 8, 9])
+    },
+  )
+
+rule("the commit of the only worker does not undo a seek that has ended its hold", { workers: 1 }, async (worker) => {
+  await worker.seek(5)
+  await worker.poll()
+  await worker.seek(1)
+  assert.deepEqual((await worker.commit(9)).offsets, { t: { 0: 1 } })
+  assert.deepEqual(await worker.offsets(), [1, 2, 3, 4])
+})
 
 rule("a seek lasts when workers with holds have stopped", {}, async (worker, g) => {
   await worker.seek(7)

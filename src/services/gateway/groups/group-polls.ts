@@ -4,7 +4,7 @@ import type { Env, Timer } from "../../../core/env/env.js"
 import { resultWithin } from "../../../core/env/waiting.js"
 import { gatherAdvice } from "../../../core/protocol/member-mark.js"
 import type { StoredOffset } from "./client-group-consumer.js"
-import { beingPolled, missingOffsets } from "./group-problems.js"
+import { beingPolled, missingOffsets, seekWaits } from "./group-problems.js"
 import type { GroupSession } from "./group-session.js"
 import { noteText, parseNote } from "./offset-notes.js"
 import { nameOf, type Offset, type Partition } from "./partitions.js"
@@ -34,6 +34,10 @@ export class GroupPolls implements LedgerHost {
   #wanted = new Map<string, Partition>()
   /** Without holds: the last poll with records, and the confirmation of its forwarding node. */
   #last: { readonly poll: Poll; readonly confirmed: Promise<true> | undefined } | undefined
+  /** A request has come while a poll waited for records, so they have different senders. */
+  #hasSeveralCallers = false
+  /** A poll has come while a partition was held. Workers do that, but a single caller can too. */
+  #isPolledBesideHolds = false
   #timer: Timer | undefined
   /** The partitions of each request that waits for a write. */
   readonly #writing = new Set<ReadonlySet<Progress>>()
@@ -81,9 +85,10 @@ export class GroupPolls implements LedgerHost {
   load(stored: readonly StoredOffset[]): void {
     const { ledger } = this
     const polls = new Map<number, Poll>()
+    this.#isPolledBesideHolds = true
     for (const { committed, metadata, ...partition } of stored) {
       const { hold, seek } = parseNote(metadata)
-      if (seek?.memberId === this.session.memberId) ledger.seek({ ...partition, offset: seek.offset }, false, false)
+      if (seek?.memberId === this.session.memberId) ledger.seek({ ...partition, offset: seek.offset }, false, true)
       const each = Object.assign(ledger.of(partition), { readUpTo: Number.POSITIVE_INFINITY })
       if (hold === undefined) continue
       const leftMs = Math.min(this.leaseMs(), hold.endsAtMs - this.env.clock.wallMs())
@@ -118,6 +123,8 @@ export class GroupPolls implements LedgerHost {
       ledger.lost(last.poll)
     while (!session.turns.isIdle && !session.turns.isAwaited) await session.turns.endAll()
     if (!session.turns.isIdle && !ledger.holds) throw beingPolled()
+    this.#hasSeveralCallers ||= session.turns.isAwaited
+    this.#isPolledBesideHolds ||= ledger.held.size > 0
     const poll = new Poll(session.onlyId)
     ledger.polls.add(poll)
     try {
@@ -130,7 +137,10 @@ export class GroupPolls implements LedgerHost {
         return await convert([])
       }
       ledger.responded(poll)
-      if (records.length === 0) return converted
+      if (records.length === 0) {
+        this.#refuseIfSeekWaits()
+        return converted
+      }
       if (!ledger.holds) this.#last = { poll, confirmed: options.confirmation() }
       onLoss(signal, this.#open, poll)
       this.expire()
@@ -139,6 +149,17 @@ export class GroupPolls implements LedgerHost {
       ledger.lost(poll)
       throw error
     }
+  }
+
+  /** A single caller would get empty polls until the lease ends, because it waits for its own commit. */
+  #refuseIfSeekWaits(): void {
+    const sought = this.#hasSeveralCallers ? undefined : this.ledger.held.values().find(({ state }) => state === "void")
+    if (sought !== undefined) throw seekWaits({ ...sought, offset: sought.from }, sought.end, this.#leftMs(sought))
+  }
+
+  /** A plain request does not show its sender, so only the order of the requests tells this. */
+  get #mayHaveSeveralWorkers(): boolean {
+    return this.#hasSeveralCallers || (this.#isPolledBesideHolds && this.session.onlyId === undefined)
   }
 
   /** Several workers get one share of the partitions each. There is one more share for a worker that comes next. */
@@ -173,11 +194,13 @@ export class GroupPolls implements LedgerHost {
 
   /** Without holds the seek is only noted, for a node that continues the member. Errors: those of the consumer. */
   async seek(target: Offset, isPlain: boolean): Promise<void> {
-    const { consumer, memberId } = this.session
+    const { consumer, memberId, turns } = this.session
+    this.#hasSeveralCallers ||= turns.isAwaited && this.ledger.held.size > 0
     const stored = this.ledger.holds ? [] : await consumer.renew()
     const committed = stored.find((each) => nameOf(each) === nameOf(target))?.committed ?? -1
     const { holds } = this.ledger
-    this.ledger.seek(target, isPlain, !isPlain && this.session.onlyId !== undefined)
+    const isOnlyWorker = !isPlain && this.session.onlyId !== undefined
+    this.ledger.seek(target, isPlain, !isOnlyWorker && this.#mayHaveSeveralWorkers)
     const metadata = noteText({ seek: { memberId, offset: target.offset } })
     if (holds) await this.#store()
     else if (committed >= 0) await consumer.commit([{ ...target, offset: BigInt(committed), metadata }])

@@ -227,9 +227,9 @@ export class PollLedger {
 
   /**
    * Moves a partition. With holds that is committed: a seek to a held record ends the hold, and any other one waits for
-   * its end unless the caller is the only worker. `isPlain`: the caller may be an operator.
+   * its end if `hasOtherWorkers`, which could otherwise get the partition too. `isPlain`: the caller may be an operator.
    */
-  seek({ offset, ...partition }: Offset, isPlain: boolean, isOnlyWorker: boolean): void {
+  seek({ offset, ...partition }: Offset, isPlain: boolean, hasOtherWorkers: boolean): void {
     const [each, { holds }] = [this.of(partition), this]
     const waits = each.state === "void" || (each.state === "held" && (offset < each.from || offset > each.end))
     const before = each.beforeSeek ?? (each.poll === undefined ? this.host.position(each) : each.from)
@@ -240,7 +240,7 @@ export class PollLedger {
       lateEnd: undefined,
       beforeSeek: holds ? undefined : Math.max(0, before),
     })
-    if (waits && !isOnlyWorker) this.set(each, "void", each.poll)
+    if (waits && hasOtherWorkers) this.set(each, "void", each.poll)
     else this.#free(each)
     if (holds) this.unstored.set(each, offset)
     else if (isPlain) each.state = "sought"
