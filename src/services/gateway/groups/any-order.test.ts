@@ -45,7 +45,7 @@ class Caller {
   ) {
     this.#places = Array.from({ length: partitions }, () => new Place())
     this.#holds = kind === "plain" || kind === "id"
-    this.#from = random.pick(["earliest"])
+    this.#from = random.pick(["earliest", "latest"])
   }
 
   /** Undefined: it is refused, as `mayRefuse` allows. */

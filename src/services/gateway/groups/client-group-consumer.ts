@@ -38,6 +38,8 @@ export interface GroupConsumer
   readonly isRefused: boolean
   /** Adds memory for the records that are read ahead, for this number of polls that hold partitions. */
   setHolders(count: number): void
+  /** See the client's `storeStarts`. Errors: TimeoutError, GroupError, ClosedError. */
+  storeStarts(): Promise<void>
   /** Makes the membership ask `Sharing.keeps` again. */
   reconsider(): void
   /**
@@ -106,6 +108,8 @@ export const openGroupConsumer =
       const consumer = client.consumer(options)
       // A member of a classic group cannot be continued, so it must reach the coordinator to leave.
       consumer.acceptsCoordinator = (nodeId) => sharing.follows(nodeId) || groupProtocol === "classic"
+      // Also a member that is continued, or that joins for an earlier subscription, can get a partition without a commit.
+      consumer.commitsStarts = config.from === "latest"
       consumer.onRebalance(({ type, partitions }) => {
         if (type !== "assigned") return onChanged(partitions, [])
         resolveJoined()
@@ -156,6 +160,10 @@ export const openGroupConsumer =
       skipTo: (topic, partition, offset) => consumer.skipTo(topic, partition, offset),
       setPaused: (partition, isPaused) => consumer.setPaused(partition, isPaused),
       setHolders: (count) => consumer.setExtraBuffer(2 * readAheadBytes * Math.min(count, holdersMax)),
+      async storeStarts() {
+        await admitted
+        await consumer.storeStarts()
+      },
       reconsider: () => membership?.reconsider(),
       async renew() {
         const late = new AbortController()

@@ -4,11 +4,11 @@ import { SeededRandom } from "../../../core/sim/random.js"
 import { ConsumerIds } from "./consumer-ids.js"
 
 const ids = new ConsumerIds(new SeededRandom("ids"), "")
-const options = { from: "latest", leaseMs: 1000, subscribedMs: 5 } as const
+const options = { from: "latest", leaseMs: 1000 } as const
 
 test("an id has the options of its consumer", () => {
   for (const isolation of ["read_committed", "read_uncommitted"] as const)
-    assert.deepEqual(ids.read("g", ids.create("g", undefined, { ...options, isolation }))!.options, {
+    assert.deepEqual(ids.read("g", ids.create("g", undefined, { ...options, isolation }, 5))!.options, {
       ...options,
       isolation,
     })

@@ -15,8 +15,6 @@ export interface ConsumerOptions {
   readonly from: "earliest" | "latest"
   readonly leaseMs: number
   readonly isolation: Isolation
-  /** Wall-clock time. */
-  readonly subscribedMs: number
 }
 
 export interface ReadId {
@@ -33,14 +31,20 @@ export class ConsumerIds {
     private readonly identity: string,
   ) {}
 
-  create(group: string, name: string | undefined, { from, leaseMs, isolation, subscribedMs }: ConsumerOptions): string {
+  /** `wallMs`: the present time. Only a node of 0.7 uses it, for a partition without a commit. */
+  create(
+    group: string,
+    name: string | undefined,
+    { from, leaseMs, isolation }: ConsumerOptions,
+    wallMs: number,
+  ): string {
     return writeToken(this.#scopeOf(group), (writer) => {
       writer.uuid(this.random.uuid())
       writer.int32(numberOf(name ?? ""))
       writer.bool(from === "latest")
       writer.bool(isolation === "read_committed")
       writer.int32(leaseMs)
-      writer.varlong(subscribedMs)
+      writer.varlong(Math.floor(wallMs))
     })
   }
 
@@ -52,13 +56,12 @@ export class ConsumerIds {
       const from = reader.bool() ? "latest" : "earliest"
       const firstIsCommitted = reader.bool()
       const leaseMs = Math.min(leaseMsMax, reader.int32())
-      const subscribedMs = reader.varlong()
+      reader.varlong()
       // An id of 0.7 has the isolation again in a last field. Only that one tells a default isolation.
       const isCommitted = reader.remaining > 0 ? reader.bool() : firstIsCommitted
       const options: ConsumerOptions = {
         from,
         leaseMs,
-        subscribedMs,
         isolation: isCommitted ? "read_committed" : "read_uncommitted",
       }
       return { options, hasName: (name) => name !== undefined && numberOf(name) === nameNumber }

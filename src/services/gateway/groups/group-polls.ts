@@ -206,21 +206,6 @@ export class GroupPolls implements LedgerHost {
     else if (committed >= 0) await consumer.commit([{ ...target, offset: BigInt(committed), metadata }])
   }
 
-  /**
-   * Commits where the member has begun in each partition without a commit. With `latest`, the next member would begin
-   * at a later end. Errors: those of the consumer.
-   */
-  async commitStarts(): Promise<void> {
-    const { ledger } = this
-    for (const stored of await this.session.consumer.renew()) {
-      const each = ledger.of(stored)
-      const next = each.poll === undefined ? this.position(each) : each.from
-      const start = Math.min(next, each.beforeSeek ?? next)
-      if (stored.committed < 0 && start >= 0 && !ledger.unstored.has(each)) ledger.unstored.set(each, start)
-    }
-    await this.#store()
-  }
-
   /** See `Sharing.keeps`. */
   keeps(partitions: readonly Partition[]): boolean {
     const before = this.#wanted

@@ -6,7 +6,6 @@
  */
 import type { Uuid } from "../../../core/base/ids.js"
 import type { ConsumerRecord } from "../../../client/record.js"
-import { latestTimestamp } from "../../../client/cluster/lookup.js"
 import { notRead } from "./group-problems.js"
 import type { GroupSession } from "./group-session.js"
 import { nameOf, type Offset, type Partition } from "./partitions.js"
@@ -18,7 +17,7 @@ import type { Services } from "../services.js"
 export interface Place extends Partition {
   readonly topicId: Uuid
   /** -1: nothing is committed. */
-  committed: number
+  readonly committed: number
   /** Of the next record. -1: the consumer's `from` decides. */
   offset: number
   /** `offset` is that of the position. */
@@ -81,7 +80,7 @@ export async function pollAt(
   const result = await session.turns.run(options, async ({ signal }) => {
     do {
       const timeoutMs = Math.max(0, endMs - clock.monotonicMs())
-      const polled = await pollOnce(services, session, position, { max: options.max, timeoutMs, signal })
+      const polled = await pollOnce(session, position, { max: options.max, timeoutMs, signal })
       if (polled !== undefined) return polled
     } while (!signal.aborted && clock.monotonicMs() < endMs)
     return undefined
@@ -90,24 +89,19 @@ export async function pollAt(
 }
 
 /** Undefined: the assignment has changed in the meantime. */
-async function pollOnce(
-  services: Services,
-  session: GroupSession,
-  position: string,
-  options: PollOptions,
-): Promise<Polled | undefined> {
+async function pollOnce(session: GroupSession, position: string, options: PollOptions): Promise<Polled | undefined> {
   const { consumer, standsAt } = session
   session.assignmentEnd = new AbortController()
   const { signal: changed } = session.assignmentEnd
   const places = await placesAt(session, position)
-  if (session.subscription.from === "latest") await commitStarts(services, session, places)
   if (changed.aborted || places.length !== consumer.assignment.length) return undefined
   for (const place of places) {
     const { topic, partition, offset } = place
     if (standsAt.get(nameOf(place)) === offset) continue
     standsAt.set(nameOf(place), offset)
-    if (offset < 0) consumer.seek(topic, partition, "earliest")
-    else consumer.skipTo(topic, partition, BigInt(offset))
+    // With "latest", the consumer commits its start, and a repeated poll begins there.
+    if (offset >= 0) consumer.skipTo(topic, partition, BigInt(offset))
+    else if (session.subscription.from === "earliest") consumer.seek(topic, partition, "earliest")
   }
   const records = await takeRecords(consumer, { ...options, signal: AbortSignal.any([options.signal, changed]) })
   if (changed.aborted) return undefined
@@ -118,19 +112,4 @@ async function pollOnce(
     standsAt.set(nameOf(place), place.offset)
   }
   return { records, position: positionOf(session, places), isInterrupted: false }
-}
-
-/** Without this commit, a repeated poll would find a later end, and skip the records of the lost response. */
-async function commitStarts({ lookup }: Services, session: GroupSession, places: readonly Place[]): Promise<void> {
-  const { subscribedMs, isolation } = session.subscription
-  const open = places.filter(({ offset }) => offset < 0)
-  if (open.length === 0) return
-  const ends = await lookup.offsetsAt(open, latestTimestamp, isolation)
-  const newer = await lookup.offsetsAt(open, subscribedMs, isolation)
-  for (const [index, place] of open.entries()) {
-    const found = newer[index] === -1 ? ends[index] : newer[index]
-    place.offset = found ?? (await lookup.offsetAt(place.topic, place.partition, subscribedMs, isolation))
-    place.committed = place.offset
-  }
-  await session.consumer.commit(open.map(toCommit))
 }

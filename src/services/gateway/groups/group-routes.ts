@@ -113,7 +113,7 @@ const replacedProblem = "another consumer with the same name has replaced this o
 const consumerProblems = {
   400: "a field is invalid or missing: `field` names it; nothing is committed",
   404: "the consumer no longer exists; subscribe again",
-  409: `the lease of the records has ended, or the request must name its consumer, or the group is rebalancing, or another request polls this consumer, or ${replacedProblem}`,
+  409: `the lease of the records has ended, or the request must name its consumer, or the group is rebalancing, or a seek waits for a commit, or another request polls this consumer, or ${replacedProblem}`,
   503: "no broker can be reached",
 }
 
@@ -244,7 +244,7 @@ export function groupRoutes(services: Services): Route[] {
       tag: "Consume",
       summary: "Add a consumer to a group",
       description:
-        "Each worker calls it when it starts, and may call it again. A call replaces the subscription with the same `name`. A subscription ends when it is deleted, or after lease_ms without a request. If the group has no committed offset, it starts at `from`.",
+        "Each worker calls it when it starts, and may call it again. A call replaces the subscription with the same `name`. A subscription ends when it is deleted, or after lease_ms without a request. If the group has no committed offset, it starts at `from`. With latest, that start is committed before the response, so no later record is skipped.",
       params,
       body: strictObject({
         topics: v.pipe(
@@ -285,7 +285,7 @@ export function groupRoutes(services: Services): Route[] {
         404: "a topic does not exist, and the cluster does not create it",
         409: `the workers of the group read other topics, or ${replacedProblem}`,
         429: "this gateway has too many consumers",
-        503: "no broker can be reached",
+        503: "no broker can be reached, or the start at the end cannot be committed",
       },
       async handle({ context, params: { group }, body }) {
         const topics = [...new Set(body.topics)]
@@ -294,9 +294,8 @@ export function groupRoutes(services: Services): Route[] {
         const { name, from, lease_ms: leaseMs, hold } = body
         const call = callOf(context, group)
         const isolation = body.isolation ?? (await isolationOf(groups, call, name))
-        const subscribedMs = Math.floor(env.clock.wallMs())
-        const options = { from, leaseMs, isolation, subscribedMs, gathers: hold === false }
-        const consumerId = user.ids.create(group, name, options)
+        const options = { from, leaseMs, isolation, gathers: hold === false }
+        const consumerId = user.ids.create(group, name, options, env.clock.wallMs())
         await subscribe(groups, call, { ...options, consumerId, group, name, topics, groupProtocol })
         const position = positionText(consumerId, new Map())
         return jsonAnswer({ consumer_id: consumerId, name, group, topics, lease_ms: leaseMs, position })

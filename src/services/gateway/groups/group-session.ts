@@ -1,9 +1,11 @@
 /** One member of a group that HTTP callers use: its consumer, its subscriptions, and the mark for its successor. */
 import type { Env } from "../../../core/env/env.js"
+import { resultWithin } from "../../../core/env/waiting.js"
 import { type MemberMark, markText, type Use } from "../../../core/protocol/member-mark.js"
 import type { GroupConsumer, ConsumerGroupConfig } from "./client-group-consumer.js"
 import type { ConsumerOptions } from "./consumer-ids.js"
 import { GroupPolls } from "./group-polls.js"
+import { notStarted } from "./group-problems.js"
 import type { GroupUser } from "./group-user.js"
 import { nameOf, type Partition, type PartitionOfTopic } from "./partitions.js"
 import type { PollLedger } from "./poll-ledger.js"
@@ -30,6 +32,8 @@ export interface SessionOptions extends Pick<MemberMark, "use" | "isOfNode">, Pi
 const pollIntervalMarginMs = 30_000
 /** Subscriptions that one member remembers. Older ones still count as workers, but their ids are unknown. */
 const subscriptionsMax = 100
+/** How long a subscription waits for its start. It is above the consumer's wait for the starts of other members. */
+const startMsMax = 20_000
 
 export class GroupSession implements Sharing {
   readonly memberId: string
@@ -59,12 +63,14 @@ export class GroupSession implements Sharing {
   readonly #isOfNode: boolean
   /** The member is adopted, and what its workers have is not read yet. */
   #mustLoad: boolean
+  /** Subscriptions that wait in `storeStarts`. */
+  #startingCount = 0
   #storedMark: string | undefined
   #leaving: Promise<unknown>[] = []
   #settling: Promise<void> | undefined
 
   constructor(
-    env: Env,
+    private readonly env: Env,
     readonly user: GroupUser,
     readonly subscription: Subscription,
     options: SessionOptions,
@@ -111,6 +117,11 @@ export class GroupSession implements Sharing {
     return this.polls.ledger
   }
 
+  /** A request waits, so the lease does not run. */
+  get isWaitedFor(): boolean {
+    return !this.turns.isIdle || this.#startingCount > 0
+  }
+
   get usesPositions(): boolean {
     return this.use === "position"
   }
@@ -150,6 +161,14 @@ export class GroupSession implements Sharing {
     this.ledger.giveBack(consumerId)
   }
 
+  /** Resolves when the group skips no later record. Errors: Problem 503; those of the consumer. */
+  async storeStarts(): Promise<void> {
+    this.#startingCount++
+    const stored = this.consumer.storeStarts().then(() => true)
+    const isStored = await resultWithin(this.env.timers, startMsMax, stored).finally(() => this.#startingCount--)
+    if (!isStored) throw notStarted(this.subscription.group, startMsMax)
+  }
+
   /** Resolves when the coordinator has the present mark, and the consumer its partitions. Errors: as `renew`. */
   async settle(): Promise<void> {
     while (this.#settling !== undefined || this.#storedMark !== this.mark || this.#leaving.length > 0) {
@@ -160,20 +179,12 @@ export class GroupSession implements Sharing {
 
   async #renew(): Promise<void> {
     const { consumer, mark } = this
-    const { from, subscribedMs } = this.subscription
-    const takesOver = this.#mustLoad || this.#leaving.length > 0
-    const kept = new Set(this.#mustLoad ? [] : consumer.assignment.map(nameOf))
     await Promise.all(this.#leaving.splice(0))
     const stored = await consumer.renew()
     this.#storedMark = mark
-    if (!takesOver) return
-    const assigned = new Set(consumer.assignment.map(nameOf))
-    const added = stored.filter((each) => assigned.has(nameOf(each)) && !kept.has(nameOf(each)))
-    // The end of the partition may be after records that were stored since the subscription.
-    for (const { topic, partition, committed } of added)
-      if (from === "latest" && committed < 0) consumer.seek(topic, partition, { timestamp: subscribedMs })
     if (!this.#mustLoad) return
-    this.polls.load(added)
+    const assigned = new Set(consumer.assignment.map(nameOf))
+    this.polls.load(stored.filter((each) => assigned.has(nameOf(each))))
     this.#mustLoad = false
     consumer.reconsider()
   }

@@ -251,7 +251,7 @@ export class GroupSessions {
   #watch(entry: Entry): void {
     const { session } = entry
     const leftMs = (): number =>
-      session.leaseMs - (session.turns.isIdle ? this.env.clock.monotonicMs() - session.lastUsedMs : 0)
+      session.leaseMs - (session.isWaitedFor ? 0 : this.env.clock.monotonicMs() - session.lastUsedMs)
     entry.timer = this.env.timers.after(Math.max(1, leftMs()), () => {
       if (leftMs() > 0) this.#watch(entry)
       else this.#endLease(entry).catch((error: unknown) => this.#notClean(error))

@@ -39,8 +39,28 @@ export async function isolationOf(
   return (others.find(isShared) ?? others[0])?.subscription.isolation ?? "read_committed"
 }
 
-/** Errors: Problem 409, 429, 503; errors of the client. */
+/** Resolves when the group skips no later record. Errors: Problem 404, 409, 429, 503; errors of the client. */
 export async function subscribe(sessions: GroupSessions, call: GroupCall, subscription: Subscription): Promise<void> {
+  await addToGroup(sessions, call, subscription)
+  if (subscription.from === "latest") await storeStarts(sessions, call, subscription.consumerId)
+}
+
+/** A subscription that fails here ends, because its caller does not know it. */
+async function storeStarts(sessions: GroupSessions, call: GroupCall, consumerId: string): Promise<void> {
+  const session = sessions.find(call, consumerId)
+  if (session === undefined) throw unknownConsumer(call.group, consumerId)
+  try {
+    await sessions.use(call, session, () => session.storeStarts())
+  } catch (error) {
+    const present = sessions.find(call, consumerId)
+    if (present === session) await unsubscribe(sessions, session, consumerId)
+    if (present === session || present === undefined) throw error
+    // A plain request has moved the subscription to the shared member.
+    await storeStarts(sessions, call, consumerId)
+  }
+}
+
+async function addToGroup(sessions: GroupSessions, call: GroupCall, subscription: Subscription): Promise<void> {
   const { name } = subscription
   await takeOver(sessions, call, false)
   for (const each of sessions.of(call).filter(isShared)) {
@@ -187,10 +207,7 @@ function moveOut(
 ): Promise<GroupSession> {
   const { consumerId } = subscription
   const move = async (): Promise<GroupSession> => {
-    if (shared.subscription.from === "latest") await sessions.use(call, shared, () => shared.polls.commitStarts())
-    const present = sessions.find(call, consumerId)
-    if (present === undefined) throw unknownConsumer(call.group, consumerId)
-    await unsubscribe(sessions, present, consumerId)
+    await unsubscribe(sessions, shared, consumerId)
     return sessions.join(call, subscription, use)
   }
   const moved = move().finally(() => sessions.moves.delete(consumerId))
