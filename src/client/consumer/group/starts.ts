@@ -24,6 +24,12 @@ export interface StartOfPartition extends CommittedOffset {
   readonly life: TopicLife
 }
 
+/** What a member knows of its group's start, and the brokers may lose. */
+export interface KnownStart {
+  readonly committed: readonly string[]
+  readonly firstCounts: readonly (readonly [topic: string, count: number])[]
+}
+
 const isPlain = (metadata: string): boolean => metadata === "" || metadata === withDelaysNote("")
 
 export class Starts {
@@ -75,6 +81,17 @@ export class Starts {
   /** The partition has a commit. */
   committed({ topic, partition }: TopicPartition): void {
     if (this.#fromOf(topic) === "latest") this.#committed.add(partitionKey(topic, partition))
+  }
+
+  get known(): KnownStart {
+    const firstCounts = this.options.topics.map((topic) => [topic, this.#added.firstCountOf(topic) ?? 0] as const)
+    return { committed: [...this.#committed], firstCounts }
+  }
+
+  /** This member takes the place of one that the group has removed. Call it before it has partitions. */
+  inherit({ committed, firstCounts }: KnownStart): void {
+    for (const key of committed) this.#committed.add(key)
+    for (const [topic, count] of firstCounts) this.#added.seen(topic, count)
   }
 
   /** A partition that is not among these would be read from a later end, as far as this member knows. */
