@@ -9,6 +9,7 @@ import type { GroupConsumer as ClientConsumer } from "../../../client/consumer/g
 import { type Uuid, zeroUuid } from "../../../core/base/ids.js"
 import { unlessAborted } from "../../../client/abort.js"
 import { type InternalGroupConfig, ownMembership } from "../../../client/consumer/group/group-options.js"
+import type { KnownStart } from "../../../client/consumer/group/starts.js"
 import { ClientCore } from "../../../client/core.js"
 import { AuthenticationError, ClosedError, ConnectionError, GroupError } from "../../../client/errors.js"
 import { unobserved } from "../../../client/tracing/observer.js"
@@ -40,6 +41,9 @@ export interface GroupConsumer
   setHolders(count: number): void
   /** See the client's `storeStarts`. Errors: TimeoutError, GroupError, ClosedError. */
   storeStarts(): Promise<void>
+  /** A partition of another member has no commit, so it would be read from a later end. */
+  readonly lacksStart: boolean
+  readonly knownStart: KnownStart
   /** Makes the membership ask `Sharing.keeps` again. */
   reconsider(): void
   /**
@@ -67,6 +71,8 @@ export type OpenGroupConsumer = (
   sharing: Sharing,
   /** Called when the assignment changes. */
   onChanged: (revoked: GroupConsumer["assignment"], assigned: readonly PartitionOfTopic[]) => void,
+  /** That of a member which the group has removed. */
+  knownStart: KnownStart | undefined,
 ) => GroupConsumer
 
 /** For each consumer; there may be a thousand. */
@@ -79,7 +85,7 @@ const renewMsMax = 15_000
 /** Errors of the returned function: ConfigError. */
 export const openGroupConsumer =
   (env: Env, bootstrap: string | readonly string[], security?: ConnectionSecurity): OpenGroupConsumer =>
-  (config, sharing, onChanged) => {
+  (config, sharing, onChanged, knownStart) => {
     const client = new ClientCore(
       env,
       { bootstrap, clientId: httpClientId, allowAutoTopicCreation: false, tracing: true },
@@ -110,6 +116,7 @@ export const openGroupConsumer =
       consumer.acceptsCoordinator = (nodeId) => sharing.follows(nodeId) || groupProtocol === "classic"
       // Also a member that is continued, or that joins for an earlier subscription, can get a partition without a commit.
       consumer.commitsStarts = config.from === "latest"
+      if (knownStart !== undefined && config.from === "latest") consumer.starts.inherit(knownStart)
       consumer.onRebalance(({ type, partitions }) => {
         if (type !== "assigned") return onChanged(partitions, [])
         resolveJoined()
@@ -141,6 +148,12 @@ export const openGroupConsumer =
       },
       get isRefused() {
         return consumer.isRefused
+      },
+      get lacksStart() {
+        return consumer.starts.lacksCommitBeside(consumer.assignment)
+      },
+      get knownStart() {
+        return consumer.starts.known
       },
       position: (topic, partition) =>
         consumer.reads(topic, partition) ? consumer.position(topic, partition) : undefined,

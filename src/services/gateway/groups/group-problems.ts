@@ -113,13 +113,13 @@ export const notRead = ({ topic, partition, offset }: Offset, reached: number): 
     remedy: `commit at most ${reached}, or poll more records; to skip records, seek first`,
   })
 
-export const notStarted = (group: string, waitedMs: number): Problem =>
+export const notStarted = (group: string, advice: string): Problem =>
   new Problem({
     status: 503,
     slug: "not-now",
     title: "Not possible at present",
-    detail: `the start of ${group} at the end of its topics is not committed after ${waitedMs} ms, so the subscription has not begun`,
-    remedy: "subscribe again. If this repeats, check that each partition of the topics has a leader",
+    detail: `the start of ${group} at the end of its topics is not committed yet, so the subscription has not begun`,
+    remedy: `subscribe again. If this repeats, ${advice}`,
     kafka: "REQUEST_TIMED_OUT",
   })
 

@@ -1,4 +1,5 @@
 /** One member of a group that HTTP callers use: its consumer, its subscriptions, and the mark for its successor. */
+import type { KnownStart } from "../../../client/consumer/group/starts.js"
 import type { Env } from "../../../core/env/env.js"
 import { resultWithin } from "../../../core/env/waiting.js"
 import { type MemberMark, markText, type Use } from "../../../core/protocol/member-mark.js"
@@ -26,6 +27,7 @@ export interface Subscription extends ConsumerOptions {
 
 export interface SessionOptions extends Pick<MemberMark, "use" | "isOfNode">, Pick<Sharing, "isAdopted" | "follows"> {
   readonly slow: SlowPolls
+  readonly knownStart: KnownStart | undefined
 }
 
 /** The lease ends before the poll interval, so that the consumer leaves its group cleanly. */
@@ -75,7 +77,7 @@ export class GroupSession implements Sharing {
     readonly subscription: Subscription,
     options: SessionOptions,
   ) {
-    const { use, isAdopted, isOfNode, follows, slow } = options
+    const { use, isAdopted, isOfNode, follows, slow, knownStart } = options
     this.turns = new PollTurns(env)
     this.polls = new GroupPolls(env, this, slow, subscription.gathers)
     const { consumerId, group, name, topics, from, leaseMs, groupProtocol, isolation } = subscription
@@ -101,7 +103,7 @@ export class GroupSession implements Sharing {
       groupProtocol,
       maxPollInterval: leaseMs + pollIntervalMarginMs,
     }
-    this.consumer = user.open(config, this, (revoked, assigned) => this.#changed(revoked, assigned))
+    this.consumer = user.open(config, this, (revoked, assigned) => this.#changed(revoked, assigned), knownStart)
   }
 
   #changed(revoked: readonly Partition[], assigned: readonly PartitionOfTopic[]): void {
@@ -166,7 +168,7 @@ export class GroupSession implements Sharing {
     this.#startingCount++
     const stored = this.consumer.storeStarts().then(() => true)
     const isStored = await resultWithin(this.env.timers, startMsMax, stored).finally(() => this.#startingCount--)
-    if (!isStored) throw notStarted(this.subscription.group, startMsMax)
+    if (!isStored) throw notStarted(this.subscription.group, "check that each partition of its topics has a leader")
   }
 
   /** Resolves when the coordinator has the present mark, and the consumer its partitions. Errors: as `renew`. */

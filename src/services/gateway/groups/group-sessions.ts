@@ -5,6 +5,7 @@
  * with a name replaces the earlier one with that name, also on another gateway (`named-members.ts`). If separate
  * gateways act as the same member (`shared-membership.ts`), the one with the last request ends the lease.
  */
+import type { KnownStart } from "../../../client/consumer/group/starts.js"
 import { AuthenticationError, ClientError, ConnectionError, GroupError } from "../../../client/errors.js"
 import type { Env, Timer } from "../../../core/env/env.js"
 import { resultWithin, within } from "../../../core/env/waiting.js"
@@ -46,6 +47,8 @@ export class GroupSessions {
   readonly moves: Map<string, Promise<unknown>> = new Map()
   /** Of members for plain requests whose lease has ended, by `keyOf`. Oldest first. */
   readonly #slow = new Map<string, SlowPolls>()
+  /** Of members that their group has removed, by `keyOf`. Each counts for one lease. Oldest first. */
+  readonly #removed = new Map<string, { readonly knownStart: KnownStart; readonly untilMs: number }>()
   /** By the id of the member's own subscription. */
   readonly #entries = new Map<string, Entry>()
   /** Oldest first. */
@@ -169,7 +172,9 @@ export class GroupSessions {
       return !this.#passedOn.has(session)
     }
     const slow = this.slowPollsOf(call) ?? new SlowPolls(this.env.clock)
-    const options = { use, isAdopted, isOfNode: this.brokerIds !== undefined, follows, slow }
+    const removed = this.#removed.get(keyOf(user, call.group))
+    const knownStart = this.env.clock.monotonicMs() < (removed?.untilMs ?? 0) ? removed!.knownStart : undefined
+    const options = { use, isAdopted, isOfNode: this.brokerIds !== undefined, follows, slow, knownStart }
     const session: GroupSession = new GroupSession(this.env, user, subscription, options)
     const entry: Entry = { session, isHome, release: user.hold() }
     this.#entries.set(subscription.consumerId, entry)
@@ -196,7 +201,8 @@ export class GroupSessions {
         if (nameErrors.has(error.code)) this.#replace(session)
         else await this.#checkName(session)
       }
-      if (!isSettled && error instanceof GroupError && error.code === "UNKNOWN_MEMBER_ID") await this.end(session)
+      if (!isSettled && error instanceof GroupError && error.code === "UNKNOWN_MEMBER_ID")
+        await this.#endRemoved(session)
       // The next attempt opens the consumer with the login of the present caller.
       if (session.user !== call.user && mayBeAboutLogin(error)) this.#passOn(session)
       if (this.#entryOf(session) === undefined) this.#refuseEnded(session)
@@ -205,6 +211,16 @@ export class GroupSessions {
     } finally {
       session.lastUsedMs = this.env.clock.monotonicMs()
     }
+  }
+
+  /** Its workers subscribe again. If the brokers have lost the group, they must not start at a later end. */
+  #endRemoved(session: GroupSession): Promise<void> {
+    const { knownStart } = session.consumer
+    const untilMs = this.env.clock.monotonicMs() + session.leaseMs
+    if (knownStart.committed.length > 0)
+      this.#removed.set(keyOf(session.user, session.subscription.group), { knownStart, untilMs })
+    if (this.#removed.size > groupConsumersMax) this.#removed.delete(this.#removed.keys().next().value!)
+    return this.end(session)
   }
 
   #entryOf(session: GroupSession): Entry | undefined {

@@ -6,7 +6,7 @@
  */
 import type { Isolation } from "../../../client/cluster/lookup.js"
 import { Problem } from "../../../core/http/problem.js"
-import { missingPosition, otherTopics, unknownConsumer, whichConsumer } from "./group-problems.js"
+import { missingPosition, notStarted, otherTopics, unknownConsumer, whichConsumer } from "./group-problems.js"
 import type { GroupSession, Subscription } from "./group-session.js"
 import type { GroupCall, GroupSessions } from "./group-sessions.js"
 import { isForPlainRequests, type Use } from "../../../core/protocol/member-mark.js"
@@ -51,6 +51,7 @@ async function storeStarts(sessions: GroupSessions, call: GroupCall, consumerId:
   if (session === undefined) throw unknownConsumer(call.group, consumerId)
   try {
     await sessions.use(call, session, () => session.storeStarts())
+    if (session.consumer.lacksStart) await refuseIfStartIsToCome(sessions, call)
   } catch (error) {
     const present = sessions.find(call, consumerId)
     if (present === session) await unsubscribe(sessions, session, consumerId)
@@ -58,6 +59,17 @@ async function storeStarts(sessions: GroupSessions, call: GroupCall, consumerId:
     // A plain request has moved the subscription to the shared member.
     await storeStarts(sessions, call, consumerId)
   }
+}
+
+/**
+ * The consumer has given up its wait for the start of another member, because other clients may never commit one. But a
+ * member of a gateway does, unless that has ended, and then the group removes it. Errors: Problem 503.
+ */
+async function refuseIfStartIsToCome(sessions: GroupSessions, call: GroupCall): Promise<void> {
+  const { user, group } = call
+  const others = await sessions.elsewhere(call)
+  if (others.some(({ mark }) => user.ids.read(group, mark.consumerId)?.options.from === "latest"))
+    throw notStarted(group, "wait until the group has removed the members of a gateway that has ended")
 }
 
 async function addToGroup(sessions: GroupSessions, call: GroupCall, subscription: Subscription): Promise<void> {
