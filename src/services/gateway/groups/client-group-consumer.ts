@@ -114,7 +114,7 @@ export const openGroupConsumer =
       const consumer = client.consumer(options)
       // A member of a classic group cannot be continued, so it must reach the coordinator to leave.
       consumer.acceptsCoordinator = (nodeId) => sharing.follows(nodeId) || groupProtocol === "classic"
-      // Also a member that is continued, or that joins for an earlier subscription, can get a partition without a commit.
+      // A member that is continued, or joins for an earlier subscription, can also get a partition without a commit.
       consumer.commitsStarts = config.from === "latest"
       if (knownStart !== undefined && config.from === "latest") consumer.starts.inherit(knownStart)
       consumer.onRebalance(({ type, partitions }) => {

@@ -125,6 +125,13 @@ rule("the commit of the only worker does not undo a seek that has ended its hold
   assert.deepEqual(await worker.offsets(), [1, 2, 3, 4])
 })
 
+rule("a single caller reads again at once after a partial commit and a seek back", {}, async (worker) => {
+  await worker.poll()
+  await worker.commit(2)
+  await worker.seek(0)
+  assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
+})
+
 rule("a seek lasts when workers with holds have stopped", {}, async (worker, g) => {
   await worker.seek(7)
   await g.t.passTime(2 * leaseMs)

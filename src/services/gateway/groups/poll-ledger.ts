@@ -227,7 +227,7 @@ export class PollLedger {
 
   /**
    * Moves a partition. With holds that is committed: a seek to a held record ends the hold, and any other one waits for
-   * its end if `hasOtherWorkers`, which could otherwise get the partition too. `isPlain`: the caller may be an operator.
+   * its end if `hasOtherWorkers`, which could get the partition too. `isPlain`: the caller may be an operator.
    */
   seek({ offset, ...partition }: Offset, isPlain: boolean, hasOtherWorkers: boolean): void {
     const [each, { holds }] = [this.of(partition), this]

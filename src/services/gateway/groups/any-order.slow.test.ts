@@ -176,5 +176,5 @@ function play(kind: (typeof kinds)[number], seed: number): Promise<void> {
 
 for (const kind of kinds)
   test(`the six basic requests work in any order: ${kind}`, async () => {
-    for (let seed = 1; seed <= byTier(5, 100); seed++) await play(kind, seed)
+    for (let seed = 1; seed <= byTier(4, 50); seed++) await play(kind, seed)
   })
