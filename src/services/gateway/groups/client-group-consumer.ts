@@ -71,7 +71,7 @@ export type OpenGroupConsumer = (
   sharing: Sharing,
   /** Called when the assignment changes. */
   onChanged: (revoked: GroupConsumer["assignment"], assigned: readonly PartitionOfTopic[]) => void,
-  /** That of a member which the group has removed. */
+  /** That of an earlier member of the caller. */
   knownStart: KnownStart | undefined,
 ) => GroupConsumer
 

@@ -92,6 +92,7 @@ export class GroupSessions {
   async join(call: GroupCall, subscription: Subscription, use: Use): Promise<GroupSession> {
     const { consumerId, group, name, topics } = subscription
     const { members } = call.user
+    const knownStart = this.#knownStartOf(call)
     let mustWait = false
     if (name !== undefined) {
       const earlier = (): GroupSession | undefined => this.of(call).find((each) => each.subscription.name === name)
@@ -99,7 +100,7 @@ export class GroupSessions {
       mustWait = await members.freePlace({ group, name }, topics)
       this.#replace(earlier())
     }
-    const session = this.#add(call, subscription, use, false)
+    const session = this.#add(call, subscription, use, false, knownStart)
     if (mustWait)
       await members.awaitPlace({ group, name: name! }, () =>
         this.#entryOf(session) ? session.consumer.memberId : undefined,
@@ -149,6 +150,14 @@ export class GroupSessions {
     )
   }
 
+  /** What the caller's other members know of the group's start. The brokers may have lost it. */
+  #knownStartOf(call: GroupCall): KnownStart | undefined {
+    const removed = this.#removed.get(keyOf(call.user, call.group))
+    const known = this.of(call).map(({ consumer }) => consumer.knownStart)
+    if (removed !== undefined && this.env.clock.monotonicMs() < removed.untilMs) known.push(removed.knownStart)
+    return known.find(({ committed }) => committed.length > 0)
+  }
+
   #knows(consumerId: string): boolean {
     return this.#entries.has(consumerId) || this.#leavingIds.has(consumerId) || this.#replacedIds.has(consumerId)
   }
@@ -163,7 +172,7 @@ export class GroupSessions {
       )
   }
 
-  #add(call: GroupCall, subscription: Subscription, use: Use, isAdopted: boolean) {
+  #add(call: GroupCall, subscription: Subscription, use: Use, isAdopted: boolean, knownStart?: KnownStart) {
     const { user, isHome } = call
     if (this.#isClosed) throw stopping()
     this.#checkRoom(user)
@@ -172,8 +181,6 @@ export class GroupSessions {
       return !this.#passedOn.has(session)
     }
     const slow = this.slowPollsOf(call) ?? new SlowPolls(this.env.clock)
-    const removed = this.#removed.get(keyOf(user, call.group))
-    const knownStart = this.env.clock.monotonicMs() < (removed?.untilMs ?? 0) ? removed!.knownStart : undefined
     const options = { use, isAdopted, isOfNode: this.brokerIds !== undefined, follows, slow, knownStart }
     const session: GroupSession = new GroupSession(this.env, user, subscription, options)
     const entry: Entry = { session, isHome, release: user.hold() }
