@@ -81,6 +81,17 @@ export const leaseEnded = ({ topic, partition, offset }: Offset, leaseMs: number
     kafka: "ILLEGAL_GENERATION",
   })
 
+/** It has the type after which workers continue with a poll. */
+export const seekWaits = ({ topic, partition, offset }: Offset, heldEnd: number, leftMs: number): Problem =>
+  new Problem({
+    status: 409,
+    slug: "rebalance",
+    title: "A seek waits for a commit",
+    detail: `${topic}-${partition} continues at ${offset} when an earlier poll is committed, or its lease ends in ${Math.ceil(leftMs / 1000)} s. The group has several subscriptions, so another worker may have its records`,
+    remedy: `if that poll was yours, commit ${JSON.stringify({ offsets: { [topic]: { [partition]: heldEnd } } })}, which only ends its hold. Then continue with a poll`,
+    kafka: "REBALANCE_IN_PROGRESS",
+  })
+
 export const notAssigned = ({ topic, partition }: Partition, field: string): Problem =>
   new Problem({
     status: 409,
@@ -100,6 +111,16 @@ export const notRead = ({ topic, partition, offset }: Offset, reached: number): 
     field: `offsets.${topic}.${partition}`,
     detail: `${offset} is larger than ${reached}, up to which this consumer has read`,
     remedy: `commit at most ${reached}, or poll more records; to skip records, seek first`,
+  })
+
+export const notStarted = (group: string, advice: string): Problem =>
+  new Problem({
+    status: 503,
+    slug: "not-now",
+    title: "Not possible at present",
+    detail: `the start of ${group} at the end of its topics is not committed yet, so the subscription has not begun`,
+    remedy: `subscribe again. If this repeats, ${advice}`,
+    kafka: "REQUEST_TIMED_OUT",
   })
 
 /** This gateway does not serve the consumer any more. `group-forwarding.ts` repeats the request for some time. */

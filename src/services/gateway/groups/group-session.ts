@@ -1,9 +1,12 @@
 /** One member of a group that HTTP callers use: its consumer, its subscriptions, and the mark for its successor. */
+import type { KnownStart } from "../../../client/consumer/group/starts.js"
 import type { Env } from "../../../core/env/env.js"
+import { resultWithin } from "../../../core/env/waiting.js"
 import { type MemberMark, markText, type Use } from "../../../core/protocol/member-mark.js"
 import type { GroupConsumer, ConsumerGroupConfig } from "./client-group-consumer.js"
 import type { ConsumerOptions } from "./consumer-ids.js"
 import { GroupPolls } from "./group-polls.js"
+import { notStarted } from "./group-problems.js"
 import type { GroupUser } from "./group-user.js"
 import { nameOf, type Partition, type PartitionOfTopic } from "./partitions.js"
 import type { PollLedger } from "./poll-ledger.js"
@@ -24,12 +27,15 @@ export interface Subscription extends ConsumerOptions {
 
 export interface SessionOptions extends Pick<MemberMark, "use" | "isOfNode">, Pick<Sharing, "isAdopted" | "follows"> {
   readonly slow: SlowPolls
+  readonly knownStart: KnownStart | undefined
 }
 
 /** The lease ends before the poll interval, so that the consumer leaves its group cleanly. */
 const pollIntervalMarginMs = 30_000
 /** Subscriptions that one member remembers. Older ones still count as workers, but their ids are unknown. */
 const subscriptionsMax = 100
+/** How long a subscription waits for its start. It is above the consumer's wait for the starts of other members. */
+const startMsMax = 20_000
 
 export class GroupSession implements Sharing {
   readonly memberId: string
@@ -59,17 +65,19 @@ export class GroupSession implements Sharing {
   readonly #isOfNode: boolean
   /** The member is adopted, and what its workers have is not read yet. */
   #mustLoad: boolean
+  /** Subscriptions that wait in `storeStarts`. */
+  #startingCount = 0
   #storedMark: string | undefined
   #leaving: Promise<unknown>[] = []
   #settling: Promise<void> | undefined
 
   constructor(
-    env: Env,
+    private readonly env: Env,
     readonly user: GroupUser,
     readonly subscription: Subscription,
     options: SessionOptions,
   ) {
-    const { use, isAdopted, isOfNode, follows, slow } = options
+    const { use, isAdopted, isOfNode, follows, slow, knownStart } = options
     this.turns = new PollTurns(env)
     this.polls = new GroupPolls(env, this, slow, subscription.gathers)
     const { consumerId, group, name, topics, from, leaseMs, groupProtocol, isolation } = subscription
@@ -95,7 +103,7 @@ export class GroupSession implements Sharing {
       groupProtocol,
       maxPollInterval: leaseMs + pollIntervalMarginMs,
     }
-    this.consumer = user.open(config, this, (revoked, assigned) => this.#changed(revoked, assigned))
+    this.consumer = user.open(config, this, (revoked, assigned) => this.#changed(revoked, assigned), knownStart)
   }
 
   #changed(revoked: readonly Partition[], assigned: readonly PartitionOfTopic[]): void {
@@ -109,6 +117,11 @@ export class GroupSession implements Sharing {
 
   get ledger(): PollLedger {
     return this.polls.ledger
+  }
+
+  /** A request waits, so the lease does not run. */
+  get isWaitedFor(): boolean {
+    return !this.turns.isIdle || this.#startingCount > 0
   }
 
   get usesPositions(): boolean {
@@ -150,6 +163,14 @@ export class GroupSession implements Sharing {
     this.ledger.giveBack(consumerId)
   }
 
+  /** Resolves when the group skips no later record. Errors: Problem 503; those of the consumer. */
+  async storeStarts(): Promise<void> {
+    this.#startingCount++
+    const stored = this.consumer.storeStarts().then(() => true)
+    const isStored = await resultWithin(this.env.timers, startMsMax, stored).finally(() => this.#startingCount--)
+    if (!isStored) throw notStarted(this.subscription.group, "check that each partition of its topics has a leader")
+  }
+
   /** Resolves when the coordinator has the present mark, and the consumer its partitions. Errors: as `renew`. */
   async settle(): Promise<void> {
     while (this.#settling !== undefined || this.#storedMark !== this.mark || this.#leaving.length > 0) {
@@ -160,20 +181,12 @@ export class GroupSession implements Sharing {
 
   async #renew(): Promise<void> {
     const { consumer, mark } = this
-    const { from, subscribedMs } = this.subscription
-    const takesOver = this.#mustLoad || this.#leaving.length > 0
-    const kept = new Set(this.#mustLoad ? [] : consumer.assignment.map(nameOf))
     await Promise.all(this.#leaving.splice(0))
     const stored = await consumer.renew()
     this.#storedMark = mark
-    if (!takesOver) return
-    const assigned = new Set(consumer.assignment.map(nameOf))
-    const added = stored.filter((each) => assigned.has(nameOf(each)) && !kept.has(nameOf(each)))
-    // The end of the partition may be after records that were stored since the subscription.
-    for (const { topic, partition, committed } of added)
-      if (from === "latest" && committed < 0) consumer.seek(topic, partition, { timestamp: subscribedMs })
     if (!this.#mustLoad) return
-    this.polls.load(added)
+    const assigned = new Set(consumer.assignment.map(nameOf))
+    this.polls.load(stored.filter((each) => assigned.has(nameOf(each))))
     this.#mustLoad = false
     consumer.reconsider()
   }

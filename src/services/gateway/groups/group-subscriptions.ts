@@ -6,7 +6,7 @@
  */
 import type { Isolation } from "../../../client/cluster/lookup.js"
 import { Problem } from "../../../core/http/problem.js"
-import { missingPosition, otherTopics, unknownConsumer, whichConsumer } from "./group-problems.js"
+import { missingPosition, notStarted, otherTopics, unknownConsumer, whichConsumer } from "./group-problems.js"
 import type { GroupSession, Subscription } from "./group-session.js"
 import type { GroupCall, GroupSessions } from "./group-sessions.js"
 import { isForPlainRequests, type Use } from "../../../core/protocol/member-mark.js"
@@ -39,8 +39,40 @@ export async function isolationOf(
   return (others.find(isShared) ?? others[0])?.subscription.isolation ?? "read_committed"
 }
 
-/** Errors: Problem 409, 429, 503; errors of the client. */
+/** Resolves when the group skips no later record. Errors: Problem 404, 409, 429, 503; errors of the client. */
 export async function subscribe(sessions: GroupSessions, call: GroupCall, subscription: Subscription): Promise<void> {
+  await addToGroup(sessions, call, subscription)
+  if (subscription.from === "latest") await storeStarts(sessions, call, subscription.consumerId)
+}
+
+/** A subscription that fails here ends, because its caller does not know it. */
+async function storeStarts(sessions: GroupSessions, call: GroupCall, consumerId: string): Promise<void> {
+  const session = sessions.find(call, consumerId)
+  if (session === undefined) throw unknownConsumer(call.group, consumerId)
+  try {
+    await sessions.use(call, session, () => session.storeStarts())
+    if (session.consumer.lacksStart) await refuseIfStartIsToCome(sessions, call)
+  } catch (error) {
+    const present = sessions.find(call, consumerId)
+    if (present === session) await unsubscribe(sessions, session, consumerId)
+    if (present === session || present === undefined) throw error
+    // A plain request has moved the subscription to the shared member.
+    await storeStarts(sessions, call, consumerId)
+  }
+}
+
+/**
+ * The consumer has given up its wait for the start of another member, because other clients may never commit one. But a
+ * member of a gateway does, unless that has ended, and then the group removes it. Errors: Problem 503.
+ */
+async function refuseIfStartIsToCome(sessions: GroupSessions, call: GroupCall): Promise<void> {
+  const { user, group } = call
+  const others = await sessions.elsewhere(call)
+  if (others.some(({ mark }) => user.ids.read(group, mark.consumerId)?.options.from === "latest"))
+    throw notStarted(group, "wait until the group has removed the members of a gateway that has ended")
+}
+
+async function addToGroup(sessions: GroupSessions, call: GroupCall, subscription: Subscription): Promise<void> {
   const { name } = subscription
   await takeOver(sessions, call, false)
   for (const each of sessions.of(call).filter(isShared)) {
@@ -187,10 +219,7 @@ function moveOut(
 ): Promise<GroupSession> {
   const { consumerId } = subscription
   const move = async (): Promise<GroupSession> => {
-    if (shared.subscription.from === "latest") await sessions.use(call, shared, () => shared.polls.commitStarts())
-    const present = sessions.find(call, consumerId)
-    if (present === undefined) throw unknownConsumer(call.group, consumerId)
-    await unsubscribe(sessions, present, consumerId)
+    await unsubscribe(sessions, shared, consumerId)
     return sessions.join(call, subscription, use)
   }
   const moved = move().finally(() => sessions.moves.delete(consumerId))
