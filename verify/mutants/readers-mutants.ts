@@ -42,6 +42,20 @@ export const readersMutants: readonly Mutant[] = [
     "recreate",
   ),
   one(
+    "the console does not say that a transaction hides records",
+    "services/console/records/pages",
+    "heldPartitions: held",
+    "heldPartitions: []",
+    "console",
+  ),
+  one(
+    "a reader from the end starts at the beginning",
+    "services/gateway/records/read-routes",
+    'from === "earliest" ? earliestTimestamp : latestTimestamp',
+    "earliestTimestamp",
+    "event stream, latest",
+  ),
+  one(
     "a reader takes a wiped broker for a copy",
     "client/consumer/copied-topics",
     "verdicts.includes(true) && !verdicts.includes(false)",

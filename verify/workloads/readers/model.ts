@@ -15,6 +15,8 @@ export interface Entry {
   /** Unknown until the send is acknowledged. */
   offset: number
   state: "open" | "committed" | "aborted"
+  /** Its transaction has just ended. The end is acknowledged before its marker is written. */
+  mayLackMarker?: boolean
 }
 
 /** How often the reader must and may get the records with one id. */
@@ -88,11 +90,17 @@ export class Model {
     return !upToIt.some(({ partition, state }) => partition === entry.partition && state === "open")
   }
 
+  /** A reader may still see an open transaction at or before it. */
+  #mayBeHeld(entry: Entry): boolean {
+    const upToIt = this.entries.slice(0, this.entries.indexOf(entry) + 1)
+    return !this.isStable(entry) || upToIt.some((each) => each.partition === entry.partition && each.mayLackMarker)
+  }
+
   /** A process begins. At the end, the records of an open transaction are later ones: they do not count yet. */
   starts(): void {
     if (this.#hasStarted) return
     this.#hasStarted = true
-    for (const entry of this.entries.filter((each) => !this.isStable(each))) {
+    for (const entry of this.entries.filter((each) => this.#mayBeHeld(each))) {
       const due = this.#dues.get(entry.id)!
       due.most++
       if (entry.state === "open") due.least++
@@ -141,7 +149,6 @@ export class Model {
     this.hasLost = true
     this.#isStartUnstored = this.traits.hasGroup === true
     if (!isRunning) this.stopped()
-    this.#mayHaveStarted = false
   }
 
   #remove(gone: readonly Entry[]): void {
@@ -214,9 +221,10 @@ export class Model {
     const wanted = this.entries.filter((entry) => isCommitted(entry) && isWanted(entry))
     const behind = wanted.filter((entry) => !this.isStable(entry))
     const allowed = this.entries.filter((entry) => entry.timestamp < before && this.#sideOf(entry, since) !== "before")
+    const maybeBehind = wanted.filter((entry) => this.#mayBeHeld(entry))
     return (ids, held) => {
-      const needed = wanted.filter(
-        (entry) => !(behind.includes(entry) && (held === "all" || held.includes(entry.partition))),
+      const needed = wanted.filter((entry) =>
+        held === "all" ? !behind.includes(entry) : !(maybeBehind.includes(entry) && held.includes(entry.partition)),
       )
       for (const id of new Set([...ids, ...needed.map((entry) => entry.id)])) {
         const times = (entries: readonly Entry[]): number => entries.filter((entry) => entry.id === id).length

@@ -18,6 +18,8 @@ const settings = {
   "share.coordinator.state.topic.num.partitions": "1",
 }
 
+const markerMsMax = 1_000
+
 export class Site {
   readonly broker: Broker
   readonly cluster: TestCluster
@@ -86,8 +88,7 @@ export class Site {
     for (let count = 0; count < 2; count++) {
       const transaction = await producer.begin()
       const entry = await this.#write(transaction, partition, !this.isKeyed, "open")
-      entry.state = "committed"
-      await transaction.commit()
+      await this.#end(transaction, [entry], "commit")
     }
   }
 
@@ -101,8 +102,16 @@ export class Site {
   async end(how: "commit" | "abort"): Promise<void> {
     const open = this.#open
     this.#open = undefined
-    for (const entry of open?.entries ?? []) entry.state = how === "commit" ? "committed" : "aborted"
-    await open?.transaction[how]()
+    if (open !== undefined) await this.#end(open.transaction, open.entries, how)
+  }
+
+  async #end(transaction: Transaction, entries: readonly Entry[], how: "commit" | "abort"): Promise<void> {
+    for (const entry of entries) entry.state = how === "commit" ? "committed" : "aborted"
+    await transaction[how]()
+    for (const entry of entries) entry.mayLackMarker = true
+    void this.world.sleep(markerMsMax).then(() => {
+      for (const entry of entries) entry.mayLackMarker = false
+    })
   }
 
   async grow(): Promise<void> {
@@ -128,6 +137,8 @@ export class Site {
     const before = { kind: "time", value: this.timeOf(id) } as const
     const told = await this.#inConsole(async (caller) => {
       const { count } = await caller.preview("topics.deleteRecords", { name: topic, before })
+      // A running reader can notice the deletion before its response.
+      this.model.hasLost ||= count.records > 0
       return count.records === 0 ? count : caller.act("topics.deleteRecords", { name: topic, before })
     })
     this.model.trimmed(before.value, await this.#starts(), told)

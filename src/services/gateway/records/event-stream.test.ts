@@ -150,12 +150,15 @@ test("an open stream tells that its topic was created again, and its ids then be
     assert.equal(await firstValue(g, `last_event_id=${id}`), "new 0 1")
   }))
 
-test("the id of an event of another cluster keeps its offsets, and gets the mark of this topic", () =>
+test("the id of an event of another cluster keeps its offsets only in a topic with the same id", () =>
   inGatewayWorld(async (g) => {
     await recreate(g.t, { name: "copy", counts: [3] })
-    const { events } = await (await open(g, "last_event_id=0:2,4294967297:5"))(2)
+    const { events: anew } = await (await open(g, "last_event_id=0:2,4294967297:5"))(3)
+    assert.deepEqual([anew[0]!.data.reason, anew[2]!.data.valueText], ["recreated", "copy 0 0"])
+    const topicMark = anew[2]!.id.split(":").at(-1)
+    const { events } = await (await open(g, `last_event_id=0:2,4294967297:${topicMark}`))(2)
     assert.equal(events[1]!.data.valueText, "copy 0 2")
-    assert.match(events[1]!.id, /^0:3,\d{10}:\d{1,15}$/)
+    assert.doesNotMatch(events[1]!.id, /4294967297/)
   }))
 
 for (const hasCompany of [false, true])

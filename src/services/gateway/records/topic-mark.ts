@@ -36,8 +36,8 @@ export function renewMark(cursor: Map<number, number>, topic: TopicIds): void {
   if (key !== undefined && cursor.delete(key)) addMark(cursor, topic)
 }
 
-/** As in `TopicLives`, a topic of another cluster counts as a copy, whose offsets stay valid. */
+/** An exact mirror keeps the topic's id. With another one, the cluster may as well have lost its data. */
 export function isOfEarlierTopic(cursor: ReadonlyMap<number, number>, topic: TopicIds): boolean {
   const mark = markOf(topic)
-  return mark !== undefined && (cursor.get(mark[0]) ?? mark[1]) !== mark[1]
+  return mark !== undefined && [...cursor].some(([key, value]) => !isPartition(key) && value !== mark[1])
 }
