@@ -118,5 +118,5 @@ export const queueMutants: readonly Mutant[] = [
     "acknowledge(Ack.accept);",
   ),
   one("does not hold a record that comes too early", "share-member.js", "dueMs > env.clock.wallMs()", "false"),
-  one("does not set where the group starts", "define-queue.js", "fromStart = this.#fromStart ||", "fromStart ="),
+  one("does not set where the group starts", "define-queue.js", "fromStart: this.#fromStart", "fromStart: false"),
 ]

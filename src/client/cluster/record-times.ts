@@ -93,7 +93,8 @@ export async function firstRecordsSince(
     }),
   )
   let [partitionMaxBytes, idleRounds, advancedMs] = [readBytes.first, 0, clock.monotonicMs()]
-  for (let open; (open = scans.filter(({ result }) => result === undefined)).length > 0;) {
+  const openScans = (): Scan[] => scans.filter(({ result }) => result === undefined)
+  for (let open = openScans(); open.length > 0; open = openScans()) {
     // A request may name a partition only once.
     const asked = [...new Map(open.map((scan) => [nameOf(scan), scan])).values()]
     const call = routing.begin(options)

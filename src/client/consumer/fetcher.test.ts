@@ -65,6 +65,7 @@ async function withBrokers(
       return { address: { host: "h", port }, request, close() {} } as unknown as Peer
     }
     const view = { topicId: "", errorCode: 0, partitions: [{ leaderId: 1, leaderEpoch: 1 }], described: [] }
+    const led = { partitionIndex: 0, errorCode: 0, leaderId: 1 }
     const watchers: Cluster["watchers"] = new Set()
     const cluster = {
       interest: new TopicInterest(),
@@ -74,7 +75,15 @@ async function withBrokers(
         for (const watcher of watchers) watcher(new Map([["t", view]]))
       },
       addressOf: (nodeId: number) => (brokers.has(nodeId) ? { host: "h", port: nodeId } : undefined),
-      options: { retryBackoffMaxMs: 200 },
+      env,
+      options: { retryBackoffMaxMs: 200, requestTimeoutMs: 1_000 },
+      // The search for a time reads the batch that the broker has named.
+      askAny: async () => ({ topics: [{ name: "t", errorCode: 0, partitions: [led] }], brokers: [{ nodeId: 1 }] }),
+      async ask() {
+        const records = buildBatch({ baseOffset: 5, records: [{ value: null, timestamp: 1_000 }] })
+        return { errorCode: 0, responses: [{ topic: "t", partitions: [{ ...led, records }] }] }
+      },
+      learn() {},
       refresh() {},
       onRefreshed() {},
       broker: () => ({

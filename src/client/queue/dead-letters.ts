@@ -171,7 +171,8 @@ export class DeadLetters {
    * its retry topic. For consumers they are appended to their own topics, and Ottla's other groups skip them. Letters
    * that `unique` or a compacted topic makes outdated are closed without being sent, and a warning names them.
    * Errors: those of `peek` and of a producer; ClientError with the code `NO_MEMBERS` if Kafka's dead letters need a
-   * running member, and `OTHER_GROUPS` if it needs `includeOtherGroups`. The next call continues with the letters that are still open.
+   * running member, and `OTHER_GROUPS` if it needs `includeOtherGroups`. The next call continues with the letters that
+   * are still open.
    */
   async redrive(options: SendBackOptions = {}): Promise<Redriven> {
     return this.redriveWithin({}, options)

@@ -114,7 +114,7 @@ test("a trend needs enough time and more than the change of one commit", () => {
   assert.deepEqual(titles(behind, perSecond(100, 50, 10_000)), ["Behind"])
   assert.match(
     textOf(behind, perSecond(100, 600)),
-    /wrote 100 records per second, .* committed 600\. .* about 2 min\.$/,
+    /wrote 100 offsets per second, .* committed 600\. .* about 2 min\.$/,
   )
 })
 
@@ -149,7 +149,7 @@ test("a member that waits for an open transaction is not stuck", () => {
 test("a topic has no subscriber only if all subscriptions are known", () => {
   const partitions = [partition(0, 0), partition(0, 40, { topic: "old", memberId: null })]
   assert.deepEqual(titles(partitions), ["Topic without subscriber"])
-  assert.match(textOf(partitions), /offsets for old, .* adds 40 records/)
+  assert.match(textOf(partitions), /offsets for old, .* adds 40 offsets/)
   assert.deepEqual(titles(partitions, { subscribedTopics: undefined }), ["Behind"])
 })
 
