@@ -94,6 +94,8 @@ export class Admin {
   /** Finds offsets at the start or end of partitions, or by time: `at` is "earliest", "latest" or `{ timestamp }`. */
   readonly listOffsets = this.#method(records.listOffsets)
   /** @internal */
+  readonly findOffsets = this.#method(records.findOffsets)
+  /** @internal */
   readonly listOffsetsWithMarkers = this.#method(records.listOffsetsWithMarkers)
   /** Deletes all records before an offset permanently. */
   readonly deleteRecords = this.#method(records.deleteRecords)

@@ -217,8 +217,8 @@ export async function alterGroupOffsets(
   options: CallOptions = {},
 ): Promise<Result<TopicPartition>[]> {
   for (const { offset } of offsets) refuseWrongOffset("offset", offset)
-  if (offsets.length === 0) return []
   const call = routing.begin(options)
+  if (offsets.length === 0) return []
   // An error that concerns the group comes again with the commit.
   const [stored] = await fetchOffsets(routing, [groupId], call, (metadata) => metadata)
   const noted = await commitOffsets(routing, groupId, offsets, call, notesOf(stored!.error ? [] : stored!.offsets))

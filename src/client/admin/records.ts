@@ -54,10 +54,18 @@ export interface Producing {
 const specials = { latest: -1, earliest: -2, maxTimestamp: -3, earliestLocal: -4, latestTiered: -5 } as const
 const highWatermark = -1n
 
-export async function listOffsets(
+export const listOffsets = (
   routing: Routing,
   queries: readonly OffsetQuery[],
   options: CallOptions & { readonly readCommitted?: boolean } = {},
+): Promise<Result<TopicPartition, FoundOffset>[]> => findOffsets(routing, queries, options, false)
+
+/** With `passesAborted`, a time finds no aborted record, and an open transaction does not end its search. */
+export async function findOffsets(
+  routing: Routing,
+  queries: readonly OffsetQuery[],
+  options: CallOptions & { readonly readCommitted?: boolean },
+  passesAborted: boolean,
 ): Promise<Result<TopicPartition, FoundOffset>[]> {
   const all = await listOffsetsWithMarkers(routing, queries, options)
   const searches = all.flatMap((each, index) => {
@@ -65,7 +73,9 @@ export async function listOffsets(
     if (each.error !== undefined || typeof at !== "object") return []
     return { index, topic, partition, sinceMs: at.timestamp, listed: { ...each, offset: Number(each.offset) } }
   })
-  for (const [at, { value, error }] of (await firstRecordsSince(routing, searches, options)).entries()) {
+  for (const [at, { value, error }] of (
+    await firstRecordsSince(routing, searches, { ...options, passesAborted })
+  ).entries()) {
     const { index, topic, partition } = searches[at]!
     all[index] = error ? { topic, partition, error } : { topic, partition, ...value, offset: BigInt(value.offset) }
   }

@@ -1,6 +1,7 @@
 /** Reads the present batches at given offsets of many partitions, with one request for each leader. */
 import { byTopic } from "../../core/base/group-by.js"
 import { zeroUuid } from "../../core/base/ids.js"
+import { type AbortedTransaction } from "../../core/protocol/aborted-transactions.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { fetch } from "../../core/protocol/messages/fetch.js"
@@ -27,6 +28,8 @@ export interface ReadBatches {
   readonly bytes: Buffer
   /** The end of the readable records. Infinite if a quota has emptied the response. */
   readonly endOffset: number
+  /** Only with `readCommitted`. */
+  readonly aborted: readonly AbortedTransaction[]
 }
 
 export interface Reads {
@@ -63,6 +66,7 @@ export async function batchesAt(
       return outcome(response.errorCode || (answer?.errorCode ?? Errors.NONE), `partition ${nameOf(place)}`, {
         bytes: (answer?.records as Buffer | null | undefined) ?? Buffer.alloc(0),
         endOffset: (readCommitted ? answer?.lastStableOffset : answer?.highWatermark) ?? Number.POSITIVE_INFINITY,
+        aborted: answer?.abortedTransactions ?? [],
       })
     })
   })

@@ -3,10 +3,11 @@
  *
  * ListOffsets also finds the markers of transactions, which have the time of their commit. Behind such a marker, the
  * records of an import or a backlog can be much older. So the log is read from there, up to the first record that is
- * new enough. That is at most what was stored since the time.
+ * new enough. That is at most what was stored since the time. A search for committed records also passes aborted ones.
  */
 import { MalformedError } from "../../core/base/reader.js"
 import { backoffMs } from "../../core/env/waiting.js"
+import { AbortedTransactions } from "../../core/protocol/aborted-transactions.js"
 import {
   batchBaseOffset,
   batchLastOffset,
@@ -58,12 +59,18 @@ const resultOfError = (scan: Scan, error: ClientError): ItemOutcome<TimedOffset>
   error instanceof BrokerError && endingCodes.has(error.errorCode) ? { value: placeOf(scan) } : { error }
 
 /** Passes the batches without such a record. Undefined: the search goes on. */
-function search(scan: Scan, { bytes, endOffset }: ReadBatches, recordBytesMax?: number): TimedOffset | undefined {
+function search(
+  scan: Scan,
+  { bytes, endOffset, aborted }: ReadBatches,
+  recordBytesMax?: number,
+): TimedOffset | undefined {
   scan.endOffset = Math.min(scan.endOffset, endOffset)
+  const transactions = new AbortedTransactions(aborted)
   try {
     for (const { start, end } of batchesIn(bytes)) {
       if (!hasValidChecksum(bytes, start, end)) return placeOf(scan)
-      if (!isControlBatch(bytes, start) && batchMaxTimestamp(bytes, start) >= scan.sinceMs) {
+      const isAborted = transactions.passes(bytes, start, end)
+      if (!isAborted && !isControlBatch(bytes, start) && batchMaxTimestamp(bytes, start) >= scan.sinceMs) {
         if (batchBaseOffset(bytes, start) <= scan.listed.offset) return scan.listed
         for (const { offset, timestamp } of recordsOf(bytes, start, undefined, undefined, recordBytesMax))
           if (timestamp >= scan.sinceMs) return { offset, timestamp, leaderEpoch: batchLeaderEpoch(bytes, start) }
@@ -77,13 +84,19 @@ function search(scan: Scan, { bytes, endOffset }: ReadBatches, recordBytesMax?: 
   return scan.offset >= scan.endOffset ? noRecord : undefined
 }
 
+export interface SearchOptions extends CallOptions {
+  /** Passes aborted records, and ends before an open transaction. */
+  readonly readCommitted?: boolean
+  /** Passes aborted records up to an open transaction, and then goes on among all records. */
+  readonly passesAborted?: boolean
+}
+
 /** The `timeout` is for each request, because the length of a search is not known. Errors: as `Routing.each`. */
 export async function firstRecordsSince(
   routing: Routing,
   searches: readonly TimeSearch[],
-  { readCommitted = false, ...options }: CallOptions & { readonly readCommitted?: boolean } = {},
+  { readCommitted = false, passesAborted = false, ...options }: SearchOptions = {},
 ): Promise<ItemOutcome<TimedOffset>[]> {
-  const { clock, recordBytesMax } = routing.cluster.env
   const scans = searches.map(
     (each): Scan => ({
       ...each,
@@ -92,6 +105,18 @@ export async function firstRecordsSince(
       ...(each.listed.offset < 0 && { result: { value: each.listed } }),
     }),
   )
+  await finish(routing, scans, readCommitted || passesAborted, options)
+  if (passesAborted && !readCommitted) {
+    for (const scan of scans.filter(({ result }) => result!.value === noRecord))
+      Object.assign(scan, { result: undefined, endOffset: Number.POSITIVE_INFINITY })
+    await finish(routing, scans, false, options)
+  }
+  return scans.map(({ result }) => result!)
+}
+
+/** Reads until each scan has a result. */
+async function finish(routing: Routing, scans: Scan[], readCommitted: boolean, options: CallOptions): Promise<void> {
+  const { clock, recordBytesMax } = routing.cluster.env
   let [partitionMaxBytes, idleRounds, advancedMs] = [readBytes.first, 0, clock.monotonicMs()]
   const openScans = (): Scan[] => scans.filter(({ result }) => result === undefined)
   for (let open = openScans(); open.length > 0; open = openScans()) {
@@ -114,5 +139,4 @@ export async function firstRecordsSince(
     else if (idleRounds > 0)
       await routing.pause(backoffMs(idleRounds, withheldPauseMs.first, withheldPauseMs.max), call)
   }
-  return scans.map(({ result }) => result!)
 }

@@ -437,7 +437,8 @@ export class Fetcher {
       return isFound ? { topic, partition, sinceMs: reset.timestamp, listed } : []
     })
     const routing = new Routing(this.env, this.cluster, this.options.requestTimeoutMs, true)
-    const outcomes = await firstRecordsSince(routing, searches, { readCommitted, signal: this.#closed.signal })
+    const [passesAborted, { signal }] = [this.#rules.isReadCommitted, this.#closed]
+    const outcomes = await firstRecordsSince(routing, searches, { readCommitted, passesAborted, signal })
     for (const [index, { topic, partition, listed }] of searches.entries()) {
       const { value } = outcomes[index]!
       if (value === undefined) answers.delete(keyOf(topic, partition))

@@ -315,7 +315,7 @@ const noSubscription: Rule = (group) => {
 const noCommit: Rule = (group) => {
   const left = new Set([...unsubscribed(group), ...heldByOffsets(group)])
   const found = group.partitions.filter((each) => isBehind(each) && each.committed === null && !left.has(each))
-  const text = `The group has no committed offset in ${placesText(found)}, so the lag counts from the first record. A member that has started at the end will not read these records.`
+  const text = `The group has no committed offset in ${placesText(found)}, so the lag counts from the first record. A group that has started at the end reads only the records that are newer than its start.`
   return found.length > 0 && { title: "No commit yet", tone: null, text, records: recordsOf(found) }
 }
 

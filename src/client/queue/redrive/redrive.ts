@@ -225,13 +225,13 @@ export class Redrive {
       refusal = error
     }
     retryTopics.set(kind, retryTopic === undefined ? undefined : new EarlierJobs(this.letters, retryTopic))
-    const why = refusal?.message ?? "the group does not read a retry topic, or has a limit"
+    const why = refusal === undefined ? "" : `: ${refusal.message}`
     const how = writer.refusal === undefined ? "" : ", at least once"
     if (retryTopic === undefined) {
       const reach = this.#reaches.get(topic) ?? (await reachOf(this.letters, topic))
       this.#reaches.set(topic, reach)
       if (this.selection.includeOtherGroups || !needsConfirmation(reach))
-        this.#warn(`letters are appended to ${topic}${how}, ${reachText(reach)}: ${why}`)
+        this.#warn(`letters are appended to ${topic}${how}, ${reachText(reach)}${why}`)
     }
     return retryTopics.get(kind)
   }
