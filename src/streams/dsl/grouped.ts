@@ -56,10 +56,7 @@ function checkedWindows(windows: Windows): Windows {
   throw new TopologyError('windowedBy needs windows, such as tumbling("1m", { grace: "10s" })')
 }
 
-/**
- * A record without a key fails. Records without a value are deletions and are not added, except in tumbling, hopping
- * and session windows.
- */
+/** A record without a key fails. Records without a value are deletions and are not added, also in windows. */
 export class GroupedStream<K, V> {
   constructor(readonly grouping: Grouping) {}
 
@@ -166,7 +163,7 @@ export class Cogroup<K, A> {
     )
   }
 
-  /** Sessions need `merge`. In tumbling, hopping and session windows the functions also get values that are null. */
+  /** Sessions need `merge`. Records without a value are not added. */
   windowedBy(
     windows: Windows,
     merge?: Merger<K, A>,
