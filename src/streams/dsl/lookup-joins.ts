@@ -122,7 +122,13 @@ export function joinWithTable(
       return joinTable(step, isCurrent ? withoutTime(lookup) : byTime(lookup, table, beforeFirstRow), join)
     },
   })
-  graph.meetings.push({ sides: [stream.node, table.node], isSecondFirst: table.keepsHistory, isLookup: true })
+  graph.meetings.push({
+    sides: [stream.node, table.node],
+    isSecondFirst: table.keepsHistory,
+    isLookup: true,
+    isByTime: !isCurrent,
+    needsFirstRows: isCurrent || beforeFirstRow === "none" ? undefined : name,
+  })
   return { ...stream, node, path: options.name ?? flow.path, key, value: undefined }
 }
 

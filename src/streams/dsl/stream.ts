@@ -452,6 +452,7 @@ export class Stream<K, V> {
       name: options.name ?? pathOf(flow.path, kind),
       kind,
       parents: [flow.node],
+      readsStreamTime: true,
       stores: () => settings.stores,
       create: (step) => runProcessor(step, factory as Parameters<typeof runProcessor>[1], settings),
     })

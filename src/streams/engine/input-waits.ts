@@ -68,18 +68,23 @@ export class InputWaits {
   readonly inputs = new Map<string, AwaitedInput>()
   settled: Settled
   readonly #waits = new Map<SourceQueue, Wait[]>()
+  readonly #together = new Map<SourceQueue, readonly SourceQueue[]>()
   /** Those whose records wait for a whole table. */
   readonly #streams: readonly AwaitedInput[]
 
   constructor(
     private readonly context: TaskContext,
-    { waits, awaited }: TaskOrder,
+    { waits, awaited, together }: TaskOrder,
     private readonly queues: readonly SourceQueue[],
   ) {
     for (const queue of queues) {
       if (awaited.includes(queue.topic)) this.inputs.set(queue.topic, new AwaitedInput(queue))
       const own = waits.filter(({ topic }) => topic === queue.topic)
       this.#waits.set(queue, own)
+    }
+    for (const topics of together.filter(({ length }) => length > 1)) {
+      const group = queues.filter(({ topic }) => topics.includes(topic))
+      for (const queue of group) this.#together.set(queue, group)
     }
     this.#streams = waits.flatMap(({ topic, isForAll }) => (isForAll ? this.inputs.get(topic)! : []))
     this.settled = this.#passedTimes()
@@ -98,6 +103,11 @@ export class InputWaits {
         blocker = this.queues.find((each) => each.size > 0 && through.includes(each.topic)) ?? blocker
     }
     return blocker
+  }
+
+  /** The queues that go ahead only together with this one, including itself. Undefined: it goes alone. */
+  togetherWith(queue: SourceQueue): readonly SourceQueue[] | undefined {
+    return this.#together.get(queue)
   }
 
   /** Call it after records were processed. */

@@ -183,11 +183,17 @@ export class Task implements RunningTask {
     this.#context.step = undefined
   }
 
-  #nextQueue(timeMax: number, waitsFor: (topic: string) => boolean): SourceQueue | undefined {
+  /** `ahead`: only these queues may continue, because a stream waits for them. */
+  #nextQueue(
+    timeMax: number,
+    waitsFor: (topic: string) => boolean,
+    ahead?: readonly SourceQueue[],
+  ): SourceQueue | undefined {
+    const queues = ahead ?? this.#queues
     let oldest: SourceQueue | undefined
     let oldestHead: Message | undefined
     let hasEmpty = false
-    for (const queue of this.#queues) {
+    for (const queue of queues) {
       const head = queue.head(timeMax)
       if (head === undefined) hasEmpty = true
       else if (oldestHead === undefined || head.timestamp < oldestHead.timestamp) {
@@ -195,11 +201,13 @@ export class Task implements RunningTask {
         oldestHead = head
       }
     }
-    const blocker = oldest && this.waits?.blockerOf(oldest)
-    if (blocker !== undefined) return blocker.head(timeMax) && blocker
+    const blocker = oldest && ahead === undefined ? this.waits?.blockerOf(oldest) : undefined
+    if (blocker !== undefined) {
+      const together = this.waits!.togetherWith(blocker)
+      return together === undefined ? blocker.head(timeMax) && blocker : this.#nextQueue(timeMax, waitsFor, together)
+    }
     if (oldest !== undefined && hasEmpty)
-      for (const queue of this.#queues)
-        if (queue.isDecoding || (queue.size === 0 && waitsFor(queue.topic))) return undefined
+      for (const queue of queues) if (queue.isDecoding || (queue.size === 0 && waitsFor(queue.topic))) return undefined
     return oldest
   }
 

@@ -80,6 +80,8 @@ export interface GraphNode {
    * between two flushes of the caches would be joined twice, or their result would not be deleted.
    */
   readonly joinsTables?: boolean
+  /** It can see the stream time of its task, which the records of all topics advance. */
+  readonly readsStreamTime?: boolean
   /** See `Graph.dropsNullKeys`. */
   readonly dropsNullKeys?: boolean
   /** The stores that it reads or writes. Operators that are added later can add stores. */
@@ -96,6 +98,10 @@ export interface Meeting {
   readonly isSecondFirst?: boolean | undefined
   /** The records of the first side look up the rows of the second. */
   readonly isLookup?: boolean
+  /** The lookup finds the row of a record's time, so later rows do not change its result. */
+  readonly isByTime?: boolean
+  /** The name of a join that must know the first row of a key, also if that is later than the record. */
+  readonly needsFirstRows?: string | undefined
 }
 
 /** Another application that writes a source topic. */

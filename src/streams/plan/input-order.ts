@@ -2,6 +2,7 @@
 import { inputTopicsOf } from "../../core/assignment/streams-topology.js"
 import { type GraphNode, internalName } from "./graph.js"
 import type { Plan, Subtopology } from "./plan.js"
+import { readAheadOf } from "./read-ahead.js"
 import { closesByTime, topicsBefore } from "./time-flow.js"
 
 /** A record of `topic` waits for the records of `other` that existed before it, wherever they are on their way. */
@@ -20,6 +21,8 @@ export interface TaskOrder {
   readonly waits: readonly Wait[]
   /** Stores keep old versions until the earlier records of these topics are processed. It includes each `other`. */
   readonly awaited: readonly string[]
+  /** The topics of each list are read ahead together, in the order of their times. */
+  readonly together: readonly (readonly string[])[]
 }
 
 export interface InputOrder {
@@ -27,6 +30,8 @@ export interface InputOrder {
   readonly feeders: ReadonlyMap<string, readonly string[]>
   /** Without the sub-topologies that wait for nothing. */
   readonly tasks: ReadonlyMap<Subtopology, TaskOrder>
+  /** For the log: one for each join that needs first rows, but cannot read its table ahead. */
+  readonly warnings: readonly string[]
 }
 
 function feedersOf({ applicationId, subtopologies }: Plan): Map<string, string[]> {
@@ -39,12 +44,18 @@ function feedersOf({ applicationId, subtopologies }: Plan): Map<string, string[]
   return feeders
 }
 
+const notAheadText = (join: string, obstacle: string): string =>
+  `the join ${join} cannot read its table ahead, because ${obstacle}. So in a backlog, a record that is older than ` +
+  'the first row of its key can meet no row. If that is right, give the join the option { beforeFirstRow: "none" }'
+
 /** Without `waitsForSources`, a record does not wait for a table that its task reads directly in the order of times. */
 export function inputOrderOf(plan: Plan, waitsForSources: boolean): InputOrder {
   const { applicationId, subtopologies, meetings } = plan
   const feeders = feedersOf(plan)
   const readers = new Map(subtopologies.flatMap((each) => inputTopicsOf(each).map((topic) => [topic, each])))
   const tasks = new Map<Subtopology, TaskOrder>()
+  const warnings: string[] = []
+  const isWritten = (topic: string): boolean => feeders.has(topic)
   const before = (node: GraphNode): string[] => topicsBefore(applicationId, [node])
 
   /** The topics that must be processed before the records of `topic` arrive. */
@@ -69,14 +80,25 @@ export function inputOrderOf(plan: Plan, waitsForSources: boolean): InputOrder {
   for (const subtopology of subtopologies) {
     const waits: Wait[] = []
     const awaited = new Set<string>()
-    for (const { sides, isSecondFirst = false, isLookup = false } of meetings) {
+    const together: (readonly string[])[] = []
+    for (const meeting of meetings) {
+      const { sides, isLookup = false, needsFirstRows } = meeting
       if (!subtopology.nodes.includes(sides[0]!)) continue
       const [first, second = []] = sides.map(before) as [string[], string[]?]
       const inputs = [...first, ...second]
+      let { isSecondFirst = false } = meeting
+      // A table that the application writes is always read ahead. One topic has the same order live and in a backlog.
+      const isInTimeOrder = !isSecondFirst && !second.every(isWritten) && new Set(inputs).size > 1
+      if (needsFirstRows !== undefined && waitsForSources && isInTimeOrder) {
+        const ahead = readAheadOf(plan, subtopology, sides[1]!, isWritten, staying)
+        isSecondFirst = "topics" in ahead
+        if ("topics" in ahead) together.push(ahead.topics)
+        else warnings.push(notAheadText(needsFirstRows, ahead.obstacle))
+      }
       // The fetcher knows how far each side is behind, unless records are on their way to it. For a lookup that is not
       // enough: a fetch does not return for a row behind an open transaction, and another broker may answer later.
       const needsEnds = isLookup && waitsForSources
-      if (!isSecondFirst && !needsEnds && !inputs.some((topic) => feeders.has(topic))) continue
+      if (!isSecondFirst && !needsEnds && !inputs.some(isWritten)) continue
       for (const topic of inputs) awaited.add(topic)
       const add = (topic: string, other: string, isTable: boolean): void => {
         const isAhead = isSecondFirst || feeders.has(other)
@@ -93,7 +115,7 @@ export function inputOrderOf(plan: Plan, waitsForSources: boolean): InputOrder {
           if (!isSecondFirst) add(other, one, false)
         }
     }
-    if (awaited.size > 0) tasks.set(subtopology, { waits, awaited: [...awaited] })
+    if (awaited.size > 0) tasks.set(subtopology, { waits, awaited: [...awaited], together })
   }
-  return { feeders, tasks }
+  return { feeders, tasks, warnings }
 }

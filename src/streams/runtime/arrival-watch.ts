@@ -32,6 +32,7 @@ export class ArrivalWatch {
   ) {
     const { env, plan, topics, settings } = parts
     this.order = inputOrderOf(plan, settings.maxTaskIdleMs >= 0)
+    for (const line of this.order.warnings) env.log.log("warn", line)
     const waits = [...this.order.tasks.values()].flatMap((each) => each.waits)
     this.#tables = new Set(waits.flatMap(({ other, isTable }) => (isTable ? other : [])))
     this.#arrivals = new Arrivals(env, admin, {
