@@ -69,6 +69,10 @@ export class InputWaits {
   settled: Settled
   readonly #waits = new Map<SourceQueue, Wait[]>()
   readonly #together = new Map<SourceQueue, readonly SourceQueue[]>()
+  /** The stream time without the rows that were read ahead. The history of a versioned table counts from it. */
+  #orderedTime: number
+  /** The last queue that was asked about must wait. */
+  #isBlocked = false
   /** Those whose records wait for a whole table. */
   readonly #streams: readonly AwaitedInput[]
 
@@ -82,10 +86,11 @@ export class InputWaits {
       const own = waits.filter(({ topic }) => topic === queue.topic)
       this.#waits.set(queue, own)
     }
-    for (const topics of together.filter(({ length }) => length > 1)) {
+    for (const topics of together) {
       const group = queues.filter(({ topic }) => topics.includes(topic))
       for (const queue of group) this.#together.set(queue, group)
     }
+    this.#orderedTime = Math.max(-1, ...queues.map((queue) => (this.#together.has(queue) ? -1 : queue.time)))
     this.#streams = waits.flatMap(({ topic, isForAll }) => (isForAll ? this.inputs.get(topic)! : []))
     this.settled = this.#passedTimes()
   }
@@ -102,12 +107,18 @@ export class InputWaits {
       if (blocker.size === 0)
         blocker = this.queues.find((each) => each.size > 0 && through.includes(each.topic)) ?? blocker
     }
+    this.#isBlocked = blocker !== undefined
     return blocker
   }
 
-  /** The queues that go ahead only together with this one, including itself. Undefined: it goes alone. */
+  /** The queues that are read ahead together with this one, including itself. Undefined: its topic is in no such list. */
   togetherWith(queue: SourceQueue): readonly SourceQueue[] | undefined {
     return this.#together.get(queue)
+  }
+
+  /** Call it for each record that leaves its queue. */
+  took(queue: SourceQueue, time: number): void {
+    if (time > this.#orderedTime && !(this.#isBlocked && this.#together.has(queue))) this.#orderedTime = time
   }
 
   /** Call it after records were processed. */
@@ -118,7 +129,8 @@ export class InputWaits {
 
   /** The caller sets its offset. */
   mark(input: AwaitedInput): Mark {
-    const { host, streamTime } = this.context
+    const { host } = this.context
+    const streamTime = this.#together.size === 0 ? this.context.streamTime : this.#orderedTime
     const ends = new Map(Array.from(this.inputs, ([topic, { end }]) => [topic, end]))
     const mark = { wallMs: host.wallMs(), streamTime, ends, offset: undefined }
     input.add(mark)

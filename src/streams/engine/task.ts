@@ -147,6 +147,7 @@ export class Task implements RunningTask {
       if (next.timestamp > queue.pausesAfter) break
       context.record = queue.take()
       if (next.timestamp > context.streamTime) context.streamTime = next.timestamp
+      this.waits?.took(queue, next.timestamp)
       this.#lastSource = queue.step
       queue.step.counts.lastTimestamp = next.timestamp
       if (context.tracing === undefined) queue.step.forward(next)

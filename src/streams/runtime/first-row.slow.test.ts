@@ -94,6 +94,35 @@ test("a table that is read ahead keeps the versions for a backlog that is longer
     )
   }))
 
+test("rows that are read ahead do not end the history for a stream that is still being imported", () =>
+  inAppWorld({ topics }, async (t) => {
+    const orders = eachMinute("orders", 0.5)
+    await t.send(...eachMinute("prices", 0), ...orders.splice(0, 150))
+    await t.start("a", priced({}), { maxTaskIdle: "5s" })
+    while (orders.length > 0) {
+      await results(t, minutes.length - orders.length)
+      await t.broker.passTime(1500)
+      await t.send(...orders.splice(0, 150))
+    }
+    assert.deepEqual(
+      await results(t, minutes.length),
+      minutes.map((index) => `${index} ${index}`),
+    )
+  }))
+
+test("the versions of a table that was read ahead are removed when the stream has passed them", () =>
+  inAppWorld({ topics }, async (t) => {
+    await t.send(...eachMinute("prices", 0), ...eachMinute("orders", 0.5))
+    await t.start("a", priced({}))
+    await results(t, minutes.length)
+    for (const [index, time] of [1500, 1501, 5].entries()) {
+      await t.broker.passTime(2000)
+      await t.send(tea("orders", String(time), time * minute))
+      await results(t, minutes.length + index + 1)
+    }
+    assert.deepEqual((await t.values("copies")).slice(-2), ["1501 1499", "5 null"])
+  }))
+
 test("versions that are read ahead count for stateMemoryBytes", () =>
   inAppWorld({ topics }, async (t) => {
     await t.send(...minutes.map((index) => tea("prices", "x".repeat(2000), index * minute)), tea("orders", "0", 1))
