@@ -147,6 +147,7 @@ export class Task implements RunningTask {
       if (next.timestamp > queue.pausesAfter) break
       context.record = queue.take()
       if (next.timestamp > context.streamTime) context.streamTime = next.timestamp
+      this.waits?.took(queue, next.timestamp)
       this.#lastSource = queue.step
       queue.step.counts.lastTimestamp = next.timestamp
       if (context.tracing === undefined) queue.step.forward(next)
@@ -183,11 +184,17 @@ export class Task implements RunningTask {
     this.#context.step = undefined
   }
 
-  #nextQueue(timeMax: number, waitsFor: (topic: string) => boolean): SourceQueue | undefined {
+  /** `ahead`: only these queues may continue, because a stream waits for them. */
+  #nextQueue(
+    timeMax: number,
+    waitsFor: (topic: string) => boolean,
+    ahead?: readonly SourceQueue[],
+  ): SourceQueue | undefined {
+    const queues = ahead ?? this.#queues
     let oldest: SourceQueue | undefined
     let oldestHead: Message | undefined
     let hasEmpty = false
-    for (const queue of this.#queues) {
+    for (const queue of queues) {
       const head = queue.head(timeMax)
       if (head === undefined) hasEmpty = true
       else if (oldestHead === undefined || head.timestamp < oldestHead.timestamp) {
@@ -195,11 +202,13 @@ export class Task implements RunningTask {
         oldestHead = head
       }
     }
-    const blocker = oldest && this.waits?.blockerOf(oldest)
-    if (blocker !== undefined) return blocker.head(timeMax) && blocker
+    const blocker = oldest && ahead === undefined ? this.waits?.blockerOf(oldest) : undefined
+    if (blocker !== undefined) {
+      const together = this.waits!.togetherWith(blocker)
+      return together === undefined ? blocker.head(timeMax) && blocker : this.#nextQueue(timeMax, waitsFor, together)
+    }
     if (oldest !== undefined && hasEmpty)
-      for (const queue of this.#queues)
-        if (queue.isDecoding || (queue.size === 0 && waitsFor(queue.topic))) return undefined
+      for (const queue of queues) if (queue.isDecoding || (queue.size === 0 && waitsFor(queue.topic))) return undefined
     return oldest
   }
 
