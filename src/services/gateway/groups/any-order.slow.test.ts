@@ -21,8 +21,6 @@ class Place {
   /** After the records of the last poll. */
   polledEnd = 0
   isHeld = false
-  /** A seek has come while it was held, and may wait for the commit. */
-  isAwaited = false
   hasStart = false
 }
 
@@ -34,7 +32,6 @@ class Caller {
   /** The parameters that name the consumer. */
   #own: Record<string, string> = {}
   #subscriptions = 0
-  #hasPolledBesideHold = false
   #lastCommit: Record<number, number> = { 0: 0 }
 
   constructor(
@@ -90,9 +87,7 @@ class Caller {
   async poll(): Promise<void> {
     const max_records = String(this.random.between(1, 4))
     const query = new URLSearchParams({ max_records, ...this.#own })
-    const mayRefuse = this.#subscriptions === 0 || this.#places.some(({ isAwaited }) => isAwaited)
-    this.#hasPolledBesideHold ||= this.#places.some(({ isHeld }) => isHeld)
-    const json = await this.#ask(`/consumers/g/poll?${query}`, undefined, mayRefuse)
+    const json = await this.#ask(`/consumers/g/poll?${query}`, undefined, this.#subscriptions === 0)
     if (json === undefined) return
     const isDue = this.#places.some(({ isHeld, next, end }) => !isHeld && next < end)
     assert.ok(json.messages.length > 0 || !isDue, "the poll is empty, but a partition has records")
@@ -101,7 +96,7 @@ class Caller {
       assert.ok(!place.isHeld, "a held partition is polled")
       assert.ok(place.isExact ? first === place.next : first <= place.next, `the poll must begin at ${place.next}`)
       assert.ok(messages.every(({ offset }, index) => offset === first + index))
-      Object.assign(place, { polledEnd: first + messages.length, isHeld: this.#holds, isExact: true, isAwaited: false })
+      Object.assign(place, { polledEnd: first + messages.length, isHeld: this.#holds, isExact: true })
       if (!this.#holds) place.next = place.polledEnd
     }
   }
@@ -137,8 +132,6 @@ class Caller {
     const offset = this.random.int(place.end + 2)
     const body = { topic: "t", partition, offset, ...this.#own }
     if (!(await this.#ask("/consumers/g/seek", body, offset > place.end))) return
-    // These requests are also those of two workers and an operator.
-    place.isAwaited ||= place.isHeld && this.kind === "plain" && this.#subscriptions > 1 && this.#hasPolledBesideHold
     Object.assign(place, { next: offset, isExact: true, isHeld: false, hasStart: true })
     place.passed = Math.max(place.passed, offset)
   }

@@ -61,6 +61,19 @@ if (isLong)
       assert.deepEqual(await pollAll(nodes, query), ["0/1"])
     }))
 
+test("a seek still waits for the hold of one of several workers after a move of the group", () =>
+  withBalancedNodes(async (nodes) => {
+    await subscribe(nodes)
+    await Promise.all([pollAll(nodes), pollAll(nodes)])
+    await nodes.store(4)
+    const { messages } = await nodes.call("/consumers/g/poll?timeout_ms=3000&max_records=2")
+    await nodes.end(await nodes.coordinator(), "stop")
+    await nodes.call("/consumers/g/seek", { topic: "t", partition: messages[0]!.partition, offset: 3 })
+    assert.equal((await pollAll(nodes)).length, 4 * (partitionCount - 1))
+    await nodes.call("/consumers/g/offsets", commitOf(messages))
+    assert.equal((await pollAll(nodes)).length, 1)
+  }))
+
 test("only one node reads for a consumer with positions", () =>
   withBalancedNodes(async (nodes) => {
     await nodes.store(1)

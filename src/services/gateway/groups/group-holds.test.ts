@@ -86,19 +86,16 @@ rule("a commit without offsets is refused while polls hold", { workers: 0 }, asy
 rule(
   "a seek moves an empty group, and no commit of earlier records undoes it in a running one",
   { workers: 0 },
-  async (worker, g) => {
+  async (worker) => {
     await worker.seek(5)
     await worker.subscribe()
     await worker.subscribe()
     assert.deepEqual([await worker.offsets(), await worker.offsets()], [[5, 6, 7, 8], []])
     await worker.seek(1)
-    const { status, json } = await g.get("/consumers/g/poll")
-    assert.deepEqual([status, json.type], [409, "urn:ottla:problem:rebalance"])
-    assert.match(String(json.remedy), /\{"t":\{"0":9\}\}/)
     assert.deepEqual((await worker.commit(9)).offsets, { t: { 0: 1 } })
     assert.deepEqual(await worker.offsets(), [1, 2, 3, 4])
     await worker.seek(3)
-    assert.deepEqual(await worker.offsets(), [3, 4, 5, 6], "a worker gives records back")
+    assert.deepEqual(await worker.offsets(), [3, 4], "a worker gives records back")
   },
 )
 
@@ -125,11 +122,30 @@ rule("the commit of the only worker does not undo a seek that has ended its hold
   assert.deepEqual(await worker.offsets(), [1, 2, 3, 4])
 })
 
-rule("a single caller reads again at once after a partial commit and a seek back", {}, async (worker) => {
+rule("a single caller reads again at once after a partial commit and a seek back", { workers: 1 }, async (worker) => {
   await worker.poll()
   await worker.commit(2)
   await worker.seek(0)
   assert.deepEqual(await worker.offsets(), [0, 1, 2, 3])
+})
+
+rule("the seek of a worker that has restarted does not wait for its earlier poll", { workers: 1 }, async (worker) => {
+  await worker.poll()
+  await worker.commit(2)
+  await worker.subscribe()
+  await worker.poll()
+  await worker.seek(0)
+  assert.deepEqual(await worker.offsets(), [0, 1])
+  await worker.commit(2)
+  assert.deepEqual(await worker.offsets(), [2, 3, 4, 5])
+})
+
+rule("the commit of a hold that a seek has ended does not pass the poll after the seek", {}, async (worker) => {
+  await worker.seek(3)
+  assert.deepEqual([await worker.offsets(), await worker.offsets()], [[3, 4, 5, 6], []])
+  await worker.seek(1)
+  assert.deepEqual(await worker.offsets(), [1, 2])
+  for (const offset of [4, 7]) assert.deepEqual((await worker.commit(offset)).offsets, { t: { 0: 1 } })
 })
 
 rule("a seek lasts when workers with holds have stopped", {}, async (worker, g) => {

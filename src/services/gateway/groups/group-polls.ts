@@ -4,11 +4,11 @@ import type { Env, Timer } from "../../../core/env/env.js"
 import { resultWithin } from "../../../core/env/waiting.js"
 import { gatherAdvice } from "../../../core/protocol/member-mark.js"
 import type { StoredOffset } from "./client-group-consumer.js"
-import { beingPolled, missingOffsets, seekWaits } from "./group-problems.js"
+import { beingPolled, missingOffsets } from "./group-problems.js"
 import type { GroupSession } from "./group-session.js"
 import { noteText, parseNote } from "./offset-notes.js"
 import { nameOf, type Offset, type Partition } from "./partitions.js"
-import { isBlocked, type LedgerHost, Poll, PollLedger, type Progress } from "./poll-ledger.js"
+import { isBlocked, type LedgerHost, type OtherWorkers, Poll, PollLedger, type Progress } from "./poll-ledger.js"
 import { type PollOptions, takeRecords } from "./poll-turns.js"
 import type { SlowPolls } from "./slow-polls.js"
 
@@ -36,8 +36,6 @@ export class GroupPolls implements LedgerHost {
   #last: { readonly poll: Poll; readonly confirmed: Promise<true> | undefined } | undefined
   /** A request has come while a poll waited for records, so they have different senders. */
   #hasSeveralCallers = false
-  /** A poll has come while a partition was held. Workers do that, but a single caller can too. */
-  #isPolledBesideHolds = false
   #timer: Timer | undefined
   /** The partitions of each request that waits for a write. */
   readonly #writing = new Set<ReadonlySet<Progress>>()
@@ -85,12 +83,12 @@ export class GroupPolls implements LedgerHost {
   load(stored: readonly StoredOffset[]): void {
     const { ledger } = this
     const polls = new Map<number, Poll>()
-    this.#isPolledBesideHolds = true
     for (const { committed, metadata, ...partition } of stored) {
-      const { hold, seek } = parseNote(metadata)
-      if (seek?.memberId === this.session.memberId) ledger.seek({ ...partition, offset: seek.offset }, false, true)
+      const { hold, seek, hasSeveralCallers } = parseNote(metadata)
+      if (seek?.memberId === this.session.memberId) ledger.seek({ ...partition, offset: seek.offset }, false, "none")
       const each = Object.assign(ledger.of(partition), { readUpTo: Number.POSITIVE_INFINITY })
       if (hold === undefined) continue
+      this.#hasSeveralCallers ||= hasSeveralCallers === true
       const leftMs = Math.min(this.leaseMs(), hold.endsAtMs - this.env.clock.wallMs())
       const poll = polls.get(hold.endsAtMs) ?? ledger.extend(new Poll(), leftMs)
       polls.set(hold.endsAtMs, poll)
@@ -124,7 +122,6 @@ export class GroupPolls implements LedgerHost {
     while (!session.turns.isIdle && !session.turns.isAwaited) await session.turns.endAll()
     if (!session.turns.isIdle && !ledger.holds) throw beingPolled()
     this.#hasSeveralCallers ||= session.turns.isAwaited
-    this.#isPolledBesideHolds ||= ledger.held.size > 0
     const poll = new Poll(session.onlyId)
     ledger.polls.add(poll)
     try {
@@ -137,10 +134,7 @@ export class GroupPolls implements LedgerHost {
         return await convert([])
       }
       ledger.responded(poll)
-      if (records.length === 0) {
-        this.#refuseIfSeekWaits()
-        return converted
-      }
+      if (records.length === 0) return converted
       if (!ledger.holds) this.#last = { poll, confirmed: options.confirmation() }
       onLoss(signal, this.#open, poll)
       this.expire()
@@ -149,17 +143,6 @@ export class GroupPolls implements LedgerHost {
       ledger.lost(poll)
       throw error
     }
-  }
-
-  /** A single caller would get empty polls until the lease ends, because it waits for its own commit. */
-  #refuseIfSeekWaits(): void {
-    const sought = this.#hasSeveralCallers ? undefined : this.ledger.held.values().find(({ state }) => state === "void")
-    if (sought !== undefined) throw seekWaits({ ...sought, offset: sought.from }, sought.end, this.#leftMs(sought))
-  }
-
-  /** A plain request does not show its sender, so only the order of the requests tells this. */
-  get #mayHaveSeveralWorkers(): boolean {
-    return this.#hasSeveralCallers || (this.#isPolledBesideHolds && this.session.onlyId === undefined)
   }
 
   /** Several workers get one share of the partitions each. There is one more share for a worker that comes next. */
@@ -199,11 +182,16 @@ export class GroupPolls implements LedgerHost {
     const stored = this.ledger.holds ? [] : await consumer.renew()
     const committed = stored.find((each) => nameOf(each) === nameOf(target))?.committed ?? -1
     const { holds } = this.ledger
-    const isOnlyWorker = !isPlain && this.session.onlyId !== undefined
-    this.ledger.seek(target, isPlain, !isOnlyWorker && this.#mayHaveSeveralWorkers)
+    this.ledger.seek(target, isPlain, this.#otherWorkers(isPlain))
     const metadata = noteText({ seek: { memberId, offset: target.offset } })
     if (holds) await this.#store()
     else if (committed >= 0) await consumer.commit([{ ...target, offset: BigInt(committed), metadata }])
+  }
+
+  #otherWorkers(isPlain: boolean): OtherWorkers {
+    const isOnly = this.session.onlyId !== undefined
+    if (this.#hasSeveralCallers && (isPlain || !isOnly)) return "seen"
+    return isOnly ? "none" : "possible"
   }
 
   /** See `Sharing.keeps`. */
@@ -239,7 +227,8 @@ export class GroupPolls implements LedgerHost {
     const offsets = all.map(([{ topic, partition, state, end, poll }, offset]) => {
       const endsAtMs = Math.ceil(wallMs + Math.min(this.leaseMs(), (poll?.endsMs ?? 0) - nowMs))
       const hold = state === "held" || state === "void" ? { end, endsAtMs, isVoid: state === "void" } : undefined
-      return { topic, partition, offset: BigInt(offset), metadata: noteText({ hold }) }
+      const hasSeveralCallers = hold !== undefined && this.#hasSeveralCallers ? true : undefined
+      return { topic, partition, offset: BigInt(offset), metadata: noteText({ hold, hasSeveralCallers }) }
     })
     this.#nextWrite = undefined
     unstored.clear()

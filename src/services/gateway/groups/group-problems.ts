@@ -81,17 +81,6 @@ export const leaseEnded = ({ topic, partition, offset }: Offset, leaseMs: number
     kafka: "ILLEGAL_GENERATION",
   })
 
-/** It has the type after which workers continue with a poll. */
-export const seekWaits = ({ topic, partition, offset }: Offset, heldEnd: number, leftMs: number): Problem =>
-  new Problem({
-    status: 409,
-    slug: "rebalance",
-    title: "A seek waits for a commit",
-    detail: `${topic}-${partition} continues at ${offset} when an earlier poll is committed, or its lease ends in ${Math.ceil(leftMs / 1000)} s. The group has several subscriptions, so another worker may have its records`,
-    remedy: `if that poll was yours, commit ${JSON.stringify({ offsets: { [topic]: { [partition]: heldEnd } } })}, which only ends its hold. Then continue with a poll`,
-    kafka: "REBALANCE_IN_PROGRESS",
-  })
-
 export const notAssigned = ({ topic, partition }: Partition, field: string): Problem =>
   new Problem({
     status: 409,

@@ -113,7 +113,7 @@ const replacedProblem = "another consumer with the same name has replaced this o
 const consumerProblems = {
   400: "a field is invalid or missing: `field` names it; nothing is committed",
   404: "the consumer no longer exists; subscribe again",
-  409: `the lease of the records has ended, or the request must name its consumer, or the group is rebalancing, or a seek waits for a commit, or another request polls this consumer, or ${replacedProblem}`,
+  409: `the lease of the records has ended, or the request must name its consumer, or the group is rebalancing, or another request polls this consumer, or ${replacedProblem}`,
   503: "no broker can be reached",
 }
 

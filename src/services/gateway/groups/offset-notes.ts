@@ -7,6 +7,8 @@ const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 /** Times are those of the wall clock. */
 const noteSchema = v.object({
   hold: v.optional(v.object({ end: count, endsAtMs: count, isVoid: v.boolean() })),
+  /** With a hold: the requests have shown several callers. */
+  hasSeveralCallers: v.optional(v.literal(true)),
   /** A seek that the member has not committed. */
   seek: v.optional(v.object({ memberId: v.string(), offset: count })),
 })

@@ -48,7 +48,12 @@ export interface Progress extends Partition {
   beforeSeek?: number | undefined
   /** The end of the last hold, if its lease was over before any commit. */
   lateEnd?: number | undefined
+  /** The start of a hold that a seek back has ended. No poll crosses it, so a commit of that hold passes none before. */
+  endedFrom?: number | undefined
 }
+
+/** Whether another worker than the sender of a seek may have the held records. */
+export type OtherWorkers = "none" | "possible" | "seen"
 
 export interface LedgerHost {
   leaseMs(): number
@@ -112,9 +117,12 @@ export class PollLedger {
   }
 
   /** Gives the poll records of one partition, and returns how many of them it may have. */
-  take(poll: Poll, partition: Partition, offsets: readonly number[]): number {
+  take(poll: Poll, partition: Partition, read: readonly number[]): number {
     const [each, { holds }] = [this.of(partition), this]
-    if (isBlocked(each) || this.host.position(each) <= offsets.at(-1)!) return 0
+    if (isBlocked(each) || this.host.position(each) <= read.at(-1)!) return 0
+    if (!holds || read[0]! >= (each.endedFrom ?? 0)) each.endedFrom = undefined
+    const { endedFrom } = each
+    const offsets = endedFrom === undefined ? read : read.filter((offset) => offset < endedFrom)
     // With the same end, the late commit would be taken for that of this poll.
     const count = holds && offsets.at(-1)! + 1 === each.lateEnd ? Math.ceil(offsets.length / 2) : offsets.length
     if (each.state !== "open") each.from = offsets[0]!
@@ -227,12 +235,13 @@ export class PollLedger {
 
   /**
    * Moves a partition. With holds that is committed: a seek to a held record ends the hold, and any other one waits for
-   * its end if `hasOtherWorkers`, which could get the partition too. `isPlain`: the caller may be an operator.
+   * its end if other workers were seen, which could get the partition too. `isPlain`: the caller may be an operator.
    */
-  seek({ offset, ...partition }: Offset, isPlain: boolean, hasOtherWorkers: boolean): void {
+  seek({ offset, ...partition }: Offset, isPlain: boolean, others: OtherWorkers): void {
     const [each, { holds }] = [this.of(partition), this]
     const waits = each.state === "void" || (each.state === "held" && (offset < each.from || offset > each.end))
     const before = each.beforeSeek ?? (each.poll === undefined ? this.host.position(each) : each.from)
+    if (others === "possible" && each.state === "held" && offset < each.from) each.endedFrom = each.from
     this.slow.forget(each)
     Object.assign(each, {
       from: offset,
@@ -240,7 +249,7 @@ export class PollLedger {
       lateEnd: undefined,
       beforeSeek: holds ? undefined : Math.max(0, before),
     })
-    if (waits && hasOtherWorkers) this.set(each, "void", each.poll)
+    if (waits && others === "seen") this.set(each, "void", each.poll)
     else this.#free(each)
     if (holds) this.unstored.set(each, offset)
     else if (isPlain) each.state = "sought"
@@ -249,7 +258,7 @@ export class PollLedger {
   /** The partition is not assigned any more. */
   forget(partition: Partition): void {
     const each = this.of(partition)
-    each.beforeSeek = undefined
+    each.beforeSeek = each.endedFrom = undefined
     this.set(each, "free")
     this.unstored.delete(each)
   }
