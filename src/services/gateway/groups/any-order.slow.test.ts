@@ -2,6 +2,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { byTier } from "../../../../verify/harness/series.js"
+import { onlyForHeader, onlyForText } from "../../../core/protocol/job-headers.js"
 import { SeededRandom } from "../../../core/sim/random.js"
 import { type GatewayWorld, inGatewayWorld, type Json } from "../fixtures/gateway-world.js"
 
@@ -12,6 +13,8 @@ const stepCount = 40
 /** What the model knows of a partition. */
 class Place {
   end = 0
+  /** The offsets of the records. The others are copies for another group. */
+  readonly records: number[] = []
   /** Where the next poll begins. */
   next = 0
   /** False: it may also repeat earlier records. */
@@ -39,6 +42,7 @@ class Caller {
     private readonly kind: (typeof kinds)[number],
     private readonly random: SeededRandom,
     partitions: number,
+    private readonly hasCopies: boolean,
   ) {
     this.#places = Array.from({ length: partitions }, () => new Place())
     this.#holds = kind === "plain" || kind === "id"
@@ -57,7 +61,11 @@ class Caller {
 
   #record(): object {
     const partition = this.random.int(this.#places.length)
-    this.#places[partition]!.end++
+    const place = this.#places[partition]!
+    const offset = place.end++
+    if (this.hasCopies && this.random.int(2) === 0)
+      return { partition, valueText: "a", headers: { [onlyForHeader]: onlyForText("t", "other") } }
+    place.records.push(offset)
     return { partition, valueText: "a" }
   }
 
@@ -89,15 +97,26 @@ class Caller {
     const query = new URLSearchParams({ max_records, ...this.#own })
     const json = await this.#ask(`/consumers/g/poll?${query}`, undefined, this.#subscriptions === 0)
     if (json === undefined) return
-    const isDue = this.#places.some(({ isHeld, next, end }) => !isHeld && next < end)
+    const isDue = this.#places.some(({ isHeld, next, records }) => !isHeld && next <= (records.at(-1) ?? -1))
     assert.ok(json.messages.length > 0 || !isDue, "the poll is empty, but a partition has records")
     for (const [partition, messages] of Map.groupBy(json.messages, (each) => Number(each.partition))) {
       const [place, first] = [this.#places[partition]!, Number(messages[0]!.offset)]
       assert.ok(!place.isHeld, "a held partition is polled")
-      assert.ok(place.isExact ? first === place.next : first <= place.next, `the poll must begin at ${place.next}`)
-      assert.ok(messages.every(({ offset }, index) => offset === first + index))
-      Object.assign(place, { polledEnd: first + messages.length, isHeld: this.#holds, isExact: true })
-      if (!this.#holds) place.next = place.polledEnd
+      const due = place.records.find((offset) => offset >= place.next) ?? place.end
+      assert.ok(place.isExact ? first === due : first <= due, `the poll must begin at ${due}`)
+      assert.ok(messages.every(({ offset }, index) => offset === place.records[place.records.indexOf(first) + index]))
+      Object.assign(place, { polledEnd: Number(messages.at(-1)!.offset) + 1, isHeld: this.#holds, isExact: true })
+      place.next = this.#holds ? first : place.polledEnd
+    }
+    if (this.hasCopies) await this.#checkCommits()
+  }
+
+  async #checkCommits(): Promise<void> {
+    const { partitions = [] } = (await this.g.get("/groups/g/lag")).json
+    for (const { partition, committed_offset } of partitions as { partition: number; committed_offset: number }[]) {
+      const { records, passed } = this.#places[partition]!
+      const lost = records.find((offset) => offset >= passed && offset < committed_offset)
+      assert.equal(lost, undefined, `the commit of partition ${partition} has passed a record`)
     }
   }
 
@@ -156,7 +175,7 @@ function play(kind: (typeof kinds)[number], seed: number): Promise<void> {
     async (g) => {
       const partitions = random.between(1, 2)
       await g.t.createTopic("t", partitions)
-      const caller = new Caller(g, kind, random, partitions)
+      const caller = new Caller(g, kind, random, partitions, seed % 2 === 0)
       try {
         for (let step = 0; step < stepCount; step++) await caller[random.pick(requests)]()
       } catch (cause) {

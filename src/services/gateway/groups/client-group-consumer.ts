@@ -71,6 +71,8 @@ export type OpenGroupConsumer = (
   sharing: Sharing,
   /** Called when the assignment changes. */
   onChanged: (revoked: GroupConsumer["assignment"], assigned: readonly PartitionOfTopic[]) => void,
+  /** Called when a poll has passed only offsets without a record for the group. */
+  onSkipped: (partition: Partition, fromOffset: number) => void,
   /** That of an earlier member of the caller. */
   knownStart: KnownStart | undefined,
 ) => GroupConsumer
@@ -85,7 +87,7 @@ const renewMsMax = 15_000
 /** Errors of the returned function: ConfigError. */
 export const openGroupConsumer =
   (env: Env, bootstrap: string | readonly string[], security?: ConnectionSecurity): OpenGroupConsumer =>
-  (config, sharing, onChanged, knownStart) => {
+  (config, sharing, onChanged, onSkipped, knownStart) => {
     const client = new ClientCore(
       env,
       { bootstrap, clientId: httpClientId, allowAutoTopicCreation: false, tracing: true },
@@ -117,6 +119,7 @@ export const openGroupConsumer =
       // A member that is continued, or joins for an earlier subscription, can also get a partition without a commit.
       consumer.commitsStarts = config.from === "latest"
       if (knownStart !== undefined && config.from === "latest") consumer.starts.inherit(knownStart)
+      consumer.onSkipped = (partition, fromOffset) => onSkipped(partition, Number(fromOffset))
       consumer.onRebalance(({ type, partitions }) => {
         if (type !== "assigned") return onChanged(partitions, [])
         resolveJoined()

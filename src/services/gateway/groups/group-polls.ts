@@ -1,4 +1,5 @@
 /** Carries out polls, commits and seeks without a position, as `poll-ledger.ts` decides. */
+import { ClientError } from "../../../client/errors.js"
 import type { ConsumerRecord } from "../../../client/record.js"
 import type { Env, Timer } from "../../../core/env/env.js"
 import { resultWithin } from "../../../core/env/waiting.js"
@@ -20,6 +21,8 @@ export interface PlainPollOptions<T> extends PollOptions {
 }
 
 const confirmationMsMax = 1000
+/** How long a poll waits for the commit of gaps. */
+const gapCommitMsMax = 1000
 const lateWarning = `an HTTP worker has not committed its records within the lease, so other polls can get them. ${gatherAdvice}`
 
 /** The signal of a forwarded poll outlives the member, and must not keep it in memory. */
@@ -87,6 +90,7 @@ export class GroupPolls implements LedgerHost {
       const { hold, seek, hasSeveralCallers } = parseNote(metadata)
       if (seek?.memberId === this.session.memberId) ledger.seek({ ...partition, offset: seek.offset }, false, "none")
       const each = Object.assign(ledger.of(partition), { readUpTo: Number.POSITIVE_INFINITY })
+      if (committed >= 0) each.committed ??= committed
       if (hold === undefined) continue
       this.#hasSeveralCallers ||= hasSeveralCallers === true
       const leftMs = Math.min(this.leaseMs(), hold.endsAtMs - this.env.clock.wallMs())
@@ -146,7 +150,7 @@ export class GroupPolls implements LedgerHost {
   }
 
   /** Several workers get one share of the partitions each. There is one more share for a worker that comes next. */
-  #take(poll: Poll, options: PollOptions): Promise<ConsumerRecord[]> {
+  async #take(poll: Poll, options: PollOptions): Promise<ConsumerRecord[]> {
     const { ledger } = this
     const { consumer } = this.session
     consumer.setHolders(ledger.holds ? ledger.polls.size : 0)
@@ -157,7 +161,19 @@ export class GroupPolls implements LedgerHost {
     const isAlone = !ledger.holds || (poll.owner !== undefined && ledger.polls.size === 1)
     const wantsMore = (): boolean =>
       isAlone || poll.firsts.size < Math.floor(consumer.assignment.length / (ledger.polls.size + 1))
-    return takeRecords(consumer, { ...options, max: Math.min(options.max, ledger.slow.recordsMax) }, keep, wantsMore)
+    const max = Math.min(options.max, ledger.slow.recordsMax)
+    const records = await takeRecords(consumer, { ...options, max }, keep, wantsMore)
+    // The write of a new hold has the gaps too.
+    if (ledger.commitGaps() && !(records.length > 0 && ledger.holds)) await this.#storeGaps()
+    return records
+  }
+
+  /** A failure does not concern the worker, and the next poll tries again. */
+  async #storeGaps(): Promise<void> {
+    const stored = this.#store().catch((error: unknown) => {
+      if (!(error instanceof ClientError)) throw error
+    })
+    await resultWithin(this.env.timers, gapCommitMsMax, stored)
   }
 
   /**

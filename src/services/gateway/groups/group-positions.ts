@@ -3,11 +3,15 @@
  *
  * Invariant: where a partition continues depends only on that position and on the committed offset. So a request can be
  * repeated at any gateway, and an old position never moves a commit back.
+ *
+ * A gap is a range of offsets without a record for the group. A poll commits one that begins at the committed offset.
  */
 import type { Uuid } from "../../../core/base/ids.js"
+import { ClientError } from "../../../client/errors.js"
 import type { ConsumerRecord } from "../../../client/record.js"
 import { notRead } from "./group-problems.js"
 import type { GroupSession } from "./group-session.js"
+import { noteText, parseNote } from "./offset-notes.js"
 import { nameOf, type Offset, type Partition } from "./partitions.js"
 import { type PollOptions, takeRecords } from "./poll-turns.js"
 import { parsePosition, positionText, type Progress } from "./position-token.js"
@@ -17,9 +21,13 @@ import type { Services } from "../services.js"
 export interface Place extends Partition {
   readonly topicId: Uuid
   /** -1: nothing is committed. */
-  readonly committed: number
+  committed: number
+  /** `committed` without the gaps that polls have added. A seek back is valid until this changes. */
+  readonly beforeGap: number
   /** Of the next record. -1: the consumer's `from` decides. */
   offset: number
+  /** A gap, which may be empty, reaches from here to `offset`. */
+  gapFrom: number
   /** `offset` is that of the position. */
   readonly isNamed: boolean
 }
@@ -36,17 +44,22 @@ export async function placesAt({ consumer, subscription }: GroupSession, text: s
   const position = parsePosition(subscription.consumerId, text)
   return (await consumer.renew()).map((each) => {
     const named = position.get(each.topicId)?.get(each.partition)
-    const isNamed = named !== undefined && (named.offset >= each.committed || named.below === each.committed)
-    return { ...each, isNamed, offset: isNamed ? named.offset : each.committed }
+    const beforeGap = parseNote(each.metadata).beforeGap ?? each.committed
+    const isSoughtBack = named?.other === beforeGap && named.offset < beforeGap
+    if (named === undefined || (named.offset < each.committed && !isSoughtBack))
+      return { ...each, beforeGap, isNamed: false, offset: each.committed, gapFrom: each.committed }
+    const { offset, other } = named
+    return { ...each, beforeGap, isNamed: true, offset, gapFrom: other < 0 ? offset : Math.min(other, offset) }
   })
 }
 
 export function positionOf({ subscription }: GroupSession, places: readonly Place[]): string {
   const position = new Map<Uuid, Map<number, Progress>>()
-  for (const { topicId, partition, offset, committed } of places) {
+  for (const { topicId, partition, offset, committed, beforeGap, gapFrom } of places) {
     if (offset === committed) continue
     const partitions = position.get(topicId) ?? new Map<number, Progress>()
-    position.set(topicId, partitions.set(partition, { offset, below: offset < committed ? committed : -1 }))
+    const other = offset < beforeGap ? beforeGap : gapFrom < offset ? Math.max(0, gapFrom) : -1
+    position.set(topicId, partitions.set(partition, { offset, other }))
   }
   return positionText(subscription.consumerId, position)
 }
@@ -90,7 +103,7 @@ export async function pollAt(
 
 /** Undefined: the assignment has changed in the meantime. */
 async function pollOnce(session: GroupSession, position: string, options: PollOptions): Promise<Polled | undefined> {
-  const { consumer, standsAt } = session
+  const { consumer, standsAt, skipped } = session
   session.assignmentEnd = new AbortController()
   const { signal: changed } = session.assignmentEnd
   const places = await placesAt(session, position)
@@ -99,17 +112,42 @@ async function pollOnce(session: GroupSession, position: string, options: PollOp
     const { topic, partition, offset } = place
     if (standsAt.get(nameOf(place)) === offset) continue
     standsAt.set(nameOf(place), offset)
+    skipped.delete(nameOf(place))
     // With "latest", the consumer commits its start, and a repeated poll begins there.
     if (offset >= 0) consumer.skipTo(topic, partition, BigInt(offset))
     else if (session.subscription.from === "earliest") consumer.seek(topic, partition, "earliest")
   }
   const records = await takeRecords(consumer, { ...options, signal: AbortSignal.any([options.signal, changed]) })
   if (changed.aborted) return undefined
-  const read = new Set(records.map(nameOf))
+  const lasts = new Map(records.map((record) => [nameOf(record), record.offset]))
   for (const place of places) {
-    if (place.offset < 0 && !read.has(nameOf(place))) continue
+    const [name, last] = [nameOf(place), lasts.get(nameOf(place))]
+    const beginsWithGap = skipped.has(name) && session.subscription.from === "earliest"
+    if (place.offset < 0 && last === undefined && !beginsWithGap) continue
+    if (last !== undefined) place.gapFrom = Number(last) + 1
     place.offset = Number(consumer.position(place.topic, place.partition) ?? place.offset)
-    standsAt.set(nameOf(place), place.offset)
+    standsAt.set(name, place.offset)
   }
+  await commitGaps(session, places, changed)
+  if (changed.aborted) return undefined
   return { records, position: positionOf(session, places), isInterrupted: false }
+}
+
+/** A failure does not concern the caller. Its position then has the gap, so the next poll tries again. */
+async function commitGaps({ consumer }: GroupSession, places: readonly Place[], changed: AbortSignal): Promise<void> {
+  const gaps = places.filter(
+    ({ gapFrom, committed, offset }) => gapFrom <= Math.max(0, committed) && Math.max(0, committed) < offset,
+  )
+  if (gaps.length === 0) return
+  try {
+    // The caller may have committed while the poll waited.
+    const stored = new Map((await consumer.renew()).map((each) => [nameOf(each), each.committed]))
+    const unchanged = gaps.filter((place) => stored.get(nameOf(place)) === place.committed)
+    if (changed.aborted || unchanged.length === 0) return
+    const noteOf = ({ beforeGap }: Place): string => noteText({ beforeGap: Math.max(0, beforeGap) })
+    await consumer.commit(unchanged.map((place) => ({ ...toCommit(place), metadata: noteOf(place) })))
+    for (const place of unchanged) place.committed = place.offset
+  } catch (error) {
+    if (!(error instanceof ClientError)) throw error
+  }
 }

@@ -216,7 +216,7 @@ export function groupRoutes(services: Services): Route[] {
       const places = await placesAt(session, position)
       const place = places.find((each) => nameOf(each) === nameOf(target))
       if (place === undefined) throw notAssigned(target, "partition")
-      place.offset = target.offset
+      place.gapFrom = place.offset = target.offset
       return jsonAnswer({ ...target, position: positionOf(session, places) })
     }
     await session.polls.seek(target, !isNamed)

@@ -62,6 +62,8 @@ export class GroupSession implements Sharing {
   assignmentEnd: AbortController | undefined
   /** For polls with a position: the offset of each partition since which the consumer has returned no record. */
   readonly standsAt = new Map<string, number>()
+  /** For the same polls: the partitions in which the consumer has passed a gap since it was moved. */
+  readonly skipped = new Set<string>()
   readonly #isOfNode: boolean
   /** The member is adopted, and what its workers have is not read yet. */
   #mustLoad: boolean
@@ -103,7 +105,18 @@ export class GroupSession implements Sharing {
       groupProtocol,
       maxPollInterval: leaseMs + pollIntervalMarginMs,
     }
-    this.consumer = user.open(config, this, (revoked, assigned) => this.#changed(revoked, assigned), knownStart)
+    this.consumer = user.open(
+      config,
+      this,
+      (revoked, assigned) => this.#changed(revoked, assigned),
+      (partition, fromOffset) => this.#skipped(partition, fromOffset),
+      knownStart,
+    )
+  }
+
+  #skipped(partition: Partition, fromOffset: number): void {
+    if (this.usesPositions) this.skipped.add(nameOf(partition))
+    else this.ledger.skipped(partition, fromOffset)
   }
 
   #changed(revoked: readonly Partition[], assigned: readonly PartitionOfTopic[]): void {

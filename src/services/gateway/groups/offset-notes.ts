@@ -9,6 +9,8 @@ const noteSchema = v.object({
   hold: v.optional(v.object({ end: count, endsAtMs: count, isVoid: v.boolean() })),
   /** With a hold: the requests have shown several callers. */
   hasSeveralCallers: v.optional(v.literal(true)),
+  /** A poll with a position has committed a gap. The last commit of a worker had this offset. */
+  beforeGap: v.optional(count),
   /** A seek that the member has not committed. */
   seek: v.optional(v.object({ memberId: v.string(), offset: count })),
 })

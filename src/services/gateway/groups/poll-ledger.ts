@@ -3,6 +3,8 @@
  * It is synchronous: `group-polls.ts` reads, waits and stores.
  *
  * Invariant: while polls hold, each starts at the committed offset, so no commit passes the records of another poll.
+ *
+ * A gap is a range of offsets without a record for the group. No worker sees it, so the ledger commits it.
  */
 import type { Clock } from "../../../core/env/env.js"
 import { leaseEnded, notRead } from "./group-problems.js"
@@ -48,6 +50,10 @@ export interface Progress extends Partition {
   beforeSeek?: number | undefined
   /** The end of the last hold, if its lease was over before any commit. */
   lateEnd?: number | undefined
+  /** A gap, which may be empty, reaches from here to the consumer's position. Undefined: the consumer has not moved. */
+  gapFrom?: number | undefined
+  /** The last offset that was given to a write, or at which the consumer has begun. Undefined: it is not known. */
+  committed?: number | undefined
   /** The start of a hold that a seek back has ended. No poll crosses it, so a commit of that hold passes none before. */
   endedFrom?: number | undefined
 }
@@ -126,11 +132,40 @@ export class PollLedger {
     // With the same end, the late commit would be taken for that of this poll.
     const count = holds && offsets.at(-1)! + 1 === each.lateEnd ? Math.ceil(offsets.length / 2) : offsets.length
     if (each.state !== "open") each.from = offsets[0]!
-    each.end = offsets[count - 1]! + 1
+    each.gapFrom = each.end = offsets[count - 1]! + 1
     each.readUpTo = Math.max(each.readUpTo, each.end)
     poll.records += count
     this.set(each, holds ? "held" : "open", poll, offsets[0])
     return count
+  }
+
+  /** The consumer has passed a gap. Its first move begins at the committed offset. */
+  skipped(partition: Partition, fromOffset: number): void {
+    const each = this.of(partition)
+    if (each.gapFrom !== undefined) return
+    each.gapFrom = fromOffset
+    each.committed ??= fromOffset
+  }
+
+  /**
+   * Commits each gap that begins at the committed offset, and returns whether a write is needed. Call it only when
+   * `take` has seen all records that the consumer has returned.
+   */
+  commitGaps(): boolean {
+    let mustWrite = false
+    for (const each of this.#partitions.values()) {
+      const { poll, gapFrom, committed } = each
+      if (poll !== undefined || gapFrom === undefined || committed === undefined || committed < gapFrom) continue
+      const position = this.host.position(each)
+      if (committed < position) this.#store(each, position)
+      mustWrite ||= this.unstored.has(each)
+    }
+    return mustWrite
+  }
+
+  #store(each: Progress, offset: number): void {
+    each.committed = offset
+    this.unstored.set(each, offset)
   }
 
   /** Starts the lease. */
@@ -215,10 +250,10 @@ export class PollLedger {
       each.from = offset
       each.lateEnd = each.beforeSeek = undefined
       each.poll.endsMs = this.clock.monotonicMs() + this.host.leaseMs()
-      for (const other of each.poll.partitions) this.unstored.set(other, other.from)
+      for (const other of each.poll.partitions) this.#store(other, other.from)
     }
     if (offset === each.end && each.state !== "resting") this.#free(each)
-    this.unstored.set(each, each.from)
+    this.#store(each, each.from)
     return each.from
   }
 
@@ -229,7 +264,7 @@ export class PollLedger {
     else if (each.state === "open" && offset >= each.end) this.set(each, "free")
     else if (each.state === "open") each.from = offset
     each.beforeSeek = undefined
-    this.unstored.set(each, offset)
+    this.#store(each, offset)
     return offset
   }
 
@@ -251,7 +286,7 @@ export class PollLedger {
     })
     if (waits && others === "seen") this.set(each, "void", each.poll)
     else this.#free(each)
-    if (holds) this.unstored.set(each, offset)
+    if (holds) this.#store(each, offset)
     else if (isPlain) each.state = "sought"
   }
 
@@ -261,6 +296,7 @@ export class PollLedger {
     each.beforeSeek = each.endedFrom = undefined
     this.set(each, "free")
     this.unstored.delete(each)
+    each.gapFrom = each.committed = undefined
   }
 
   /** The member has got the partition. What was read in an earlier topic with its name allows no commit. */
@@ -272,7 +308,7 @@ export class PollLedger {
   }
 
   #free(each: Progress, from: number = each.from): void {
-    each.from = each.end = from
+    each.gapFrom = each.from = each.end = from
     this.set(each, "free")
     this.host.changed(each, from)
   }
@@ -281,7 +317,7 @@ export class PollLedger {
   set(each: Progress, state: Progress["state"], poll?: Poll, first: number = each.from): void {
     const before = each.poll
     const isHeld = state === "held" || state === "void"
-    if (this.held.delete(each) || isHeld) this.unstored.set(each, each.from)
+    if (this.held.delete(each) || isHeld) this.#store(each, each.from)
     if (isHeld) this.held.add(each)
     before?.partitions.delete(each)
     poll?.partitions.add(each)

@@ -10,8 +10,11 @@ import { readToken, type Scope, writeToken } from "../tokens.js"
 export interface Progress {
   /** Of the next record. */
   readonly offset: number
-  /** After a seek, the committed offset that `offset` is below. Otherwise -1. */
-  readonly below: number
+  /**
+   * Above `offset`: the commit that a seek has gone back from. Below it: the start of a gap that ends at `offset`.
+   * -1: neither.
+   */
+  readonly other: number
 }
 
 /** By topic id and partition. A topic that was created again has another id. */
@@ -28,10 +31,10 @@ export function positionText(consumerId: string, position: Position): string {
     for (const [topicId, partitions] of position) {
       writer.uuid(topicId)
       writer.varint(partitions.size)
-      for (const [partition, { offset, below }] of partitions) {
+      for (const [partition, { offset, other }] of partitions) {
         writer.varint(partition)
         writer.varlong(offset)
-        writer.varlong(below)
+        writer.varlong(other)
       }
     }
   })
@@ -47,7 +50,7 @@ export function parsePosition(consumerId: string, text: string): Position {
       const partitions = new Map<number, Progress>()
       position.set(reader.uuid(), partitions)
       for (let left = reader.varint(); left > 0; left--)
-        partitions.set(reader.varint(), { offset: reader.varlong(), below: reader.varlong() })
+        partitions.set(reader.varint(), { offset: reader.varlong(), other: reader.varlong() })
     }
     return position
   })
