@@ -3,6 +3,8 @@
  * It is synchronous: `group-polls.ts` reads, waits and stores.
  *
  * Invariant: while polls hold, each starts at the committed offset, so no commit passes the records of another poll.
+ *
+ * A gap is a range of offsets without a record for the group. No worker sees it, so the ledger commits it.
  */
 import type { Clock } from "../../../core/env/env.js"
 import { leaseEnded, notRead } from "./group-problems.js"
@@ -48,7 +50,16 @@ export interface Progress extends Partition {
   beforeSeek?: number | undefined
   /** The end of the last hold, if its lease was over before any commit. */
   lateEnd?: number | undefined
+  /** A gap, which may be empty, reaches from here to the consumer's position. Undefined: the consumer has not moved. */
+  gapFrom?: number | undefined
+  /** The last offset that was given to a write, or at which the consumer has begun. Undefined: it is not known. */
+  committed?: number | undefined
+  /** The start of a hold that a seek back has ended. No poll crosses it, so a commit of that hold passes none before. */
+  endedFrom?: number | undefined
 }
+
+/** Whether another worker than the sender of a seek may have the held records. */
+export type OtherWorkers = "none" | "possible" | "seen"
 
 export interface LedgerHost {
   leaseMs(): number
@@ -112,17 +123,49 @@ export class PollLedger {
   }
 
   /** Gives the poll records of one partition, and returns how many of them it may have. */
-  take(poll: Poll, partition: Partition, offsets: readonly number[]): number {
+  take(poll: Poll, partition: Partition, read: readonly number[]): number {
     const [each, { holds }] = [this.of(partition), this]
-    if (isBlocked(each) || this.host.position(each) <= offsets.at(-1)!) return 0
+    if (isBlocked(each) || this.host.position(each) <= read.at(-1)!) return 0
+    if (!holds || read[0]! >= (each.endedFrom ?? 0)) each.endedFrom = undefined
+    const { endedFrom } = each
+    const offsets = endedFrom === undefined ? read : read.filter((offset) => offset < endedFrom)
     // With the same end, the late commit would be taken for that of this poll.
     const count = holds && offsets.at(-1)! + 1 === each.lateEnd ? Math.ceil(offsets.length / 2) : offsets.length
     if (each.state !== "open") each.from = offsets[0]!
-    each.end = offsets[count - 1]! + 1
+    each.gapFrom = each.end = offsets[count - 1]! + 1
     each.readUpTo = Math.max(each.readUpTo, each.end)
     poll.records += count
     this.set(each, holds ? "held" : "open", poll, offsets[0])
     return count
+  }
+
+  /** The consumer has passed a gap. Its first move begins at the committed offset. */
+  skipped(partition: Partition, fromOffset: number): void {
+    const each = this.of(partition)
+    if (each.gapFrom !== undefined) return
+    each.gapFrom = fromOffset
+    each.committed ??= fromOffset
+  }
+
+  /**
+   * Commits each gap that begins at the committed offset, and returns whether a write is needed. Call it only when
+   * `take` has seen all records that the consumer has returned.
+   */
+  commitGaps(): boolean {
+    let mustWrite = false
+    for (const each of this.#partitions.values()) {
+      const { poll, gapFrom, committed } = each
+      if (poll !== undefined || gapFrom === undefined || committed === undefined || committed < gapFrom) continue
+      const position = this.host.position(each)
+      if (committed < position) this.#store(each, position)
+      mustWrite ||= this.unstored.has(each)
+    }
+    return mustWrite
+  }
+
+  #store(each: Progress, offset: number): void {
+    each.committed = offset
+    this.unstored.set(each, offset)
   }
 
   /** Starts the lease. */
@@ -207,10 +250,10 @@ export class PollLedger {
       each.from = offset
       each.lateEnd = each.beforeSeek = undefined
       each.poll.endsMs = this.clock.monotonicMs() + this.host.leaseMs()
-      for (const other of each.poll.partitions) this.unstored.set(other, other.from)
+      for (const other of each.poll.partitions) this.#store(other, other.from)
     }
     if (offset === each.end && each.state !== "resting") this.#free(each)
-    this.unstored.set(each, each.from)
+    this.#store(each, each.from)
     return each.from
   }
 
@@ -221,18 +264,19 @@ export class PollLedger {
     else if (each.state === "open" && offset >= each.end) this.set(each, "free")
     else if (each.state === "open") each.from = offset
     each.beforeSeek = undefined
-    this.unstored.set(each, offset)
+    this.#store(each, offset)
     return offset
   }
 
   /**
    * Moves a partition. With holds that is committed: a seek to a held record ends the hold, and any other one waits for
-   * its end if `hasOtherWorkers`, which could get the partition too. `isPlain`: the caller may be an operator.
+   * its end if other workers were seen, which could get the partition too. `isPlain`: the caller may be an operator.
    */
-  seek({ offset, ...partition }: Offset, isPlain: boolean, hasOtherWorkers: boolean): void {
+  seek({ offset, ...partition }: Offset, isPlain: boolean, others: OtherWorkers): void {
     const [each, { holds }] = [this.of(partition), this]
     const waits = each.state === "void" || (each.state === "held" && (offset < each.from || offset > each.end))
     const before = each.beforeSeek ?? (each.poll === undefined ? this.host.position(each) : each.from)
+    if (others === "possible" && each.state === "held" && offset < each.from) each.endedFrom = each.from
     this.slow.forget(each)
     Object.assign(each, {
       from: offset,
@@ -240,18 +284,19 @@ export class PollLedger {
       lateEnd: undefined,
       beforeSeek: holds ? undefined : Math.max(0, before),
     })
-    if (waits && hasOtherWorkers) this.set(each, "void", each.poll)
+    if (waits && others === "seen") this.set(each, "void", each.poll)
     else this.#free(each)
-    if (holds) this.unstored.set(each, offset)
+    if (holds) this.#store(each, offset)
     else if (isPlain) each.state = "sought"
   }
 
   /** The partition is not assigned any more. */
   forget(partition: Partition): void {
     const each = this.of(partition)
-    each.beforeSeek = undefined
+    each.beforeSeek = each.endedFrom = undefined
     this.set(each, "free")
     this.unstored.delete(each)
+    each.gapFrom = each.committed = undefined
   }
 
   /** The member has got the partition. What was read in an earlier topic with its name allows no commit. */
@@ -263,7 +308,7 @@ export class PollLedger {
   }
 
   #free(each: Progress, from: number = each.from): void {
-    each.from = each.end = from
+    each.gapFrom = each.from = each.end = from
     this.set(each, "free")
     this.host.changed(each, from)
   }
@@ -272,7 +317,7 @@ export class PollLedger {
   set(each: Progress, state: Progress["state"], poll?: Poll, first: number = each.from): void {
     const before = each.poll
     const isHeld = state === "held" || state === "void"
-    if (this.held.delete(each) || isHeld) this.unstored.set(each, each.from)
+    if (this.held.delete(each) || isHeld) this.#store(each, each.from)
     if (isHeld) this.held.add(each)
     before?.partitions.delete(each)
     poll?.partitions.add(each)
