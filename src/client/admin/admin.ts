@@ -28,6 +28,7 @@ import * as groups from "./groups.js"
 import { ExactMirrors } from "./mirrors.js"
 import * as quotas from "./quotas.js"
 import * as records from "./records.js"
+import { shiftByRecords } from "./record-shifts.js"
 import * as recovery from "./recovery.js"
 import { describeRemoteLogs } from "./remote-logs.js"
 import * as replicas from "./replicas.js"
@@ -95,6 +96,8 @@ export class Admin {
   readonly listOffsets = this.#method(records.listOffsets)
   /** @internal */
   readonly listOffsetsWithMarkers = this.#method(records.listOffsetsWithMarkers)
+  /** @internal */
+  readonly shiftByRecords = this.#method(shiftByRecords)
   /** Deletes all records before an offset permanently. */
   readonly deleteRecords = this.#method(records.deleteRecords)
   /** Returns the producers that have written to partitions recently. */

@@ -1,5 +1,5 @@
 /**
- * Counts the committed records between two offsets, and finds the offset that is a number of records away.
+ * Counts the committed records between two offsets.
  *
  * Transaction markers, aborted records and the gaps of compaction have offsets too, so it reads the records. Where it
  * cannot, each offset counts as a record, and the result says that it is an upper limit.
@@ -16,7 +16,6 @@ import {
   type TopicMetadata,
   withoutResult,
 } from "./diagnosis/inquirer.js"
-import type { Bounds } from "./positions.js"
 import type { TopicPartition } from "../cluster/routing.js"
 
 /** For all partitions of one counter, so that a preview stays quick. */
@@ -25,9 +24,9 @@ const fetchesMax = 200
 const readBytesMax = 32 << 20
 const fetchBytes = 256 << 10
 
-/** The offsets of the records from the start of a range up to `end`. The rest of the range is not known. */
+/** The records from the start of a range up to `end`. The rest of the range is not known. */
 interface Scanned {
-  readonly offsets: readonly number[]
+  readonly records: number
   readonly end: number
 }
 
@@ -51,60 +50,29 @@ export class RecordCounter {
   async count(place: TopicPartition, one: number, other: number): Promise<RecordCount> {
     const [from, to] = [Math.min(one, other), Math.max(one, other)]
     if (to - from > this.#left.offsets) return { records: to - from, isLimit: true }
-    const { offsets, end } = await this.#scan(place, from, to)
-    return { records: offsets.length + to - end, isLimit: end < to }
-  }
-
-  /** Returns the offset in the partition that is `records` after `from`. A negative number goes back. */
-  async shift(
-    place: TopicPartition & Bounds,
-    from: number,
-    records: number,
-  ): Promise<RecordCount & { offset: number }> {
-    const [start, end] = [Number(place.start), Number(place.end)]
-    return records >= 0 ? this.#forward(place, from, end, records) : this.#back(place, from, start, -records)
-  }
-
-  async #forward(place: TopicPartition, from: number, last: number, records: number) {
-    const { offsets, end } = await this.#scan(place, from, last, records)
-    const unread = Math.min(records - offsets.length, last - end)
-    return { offset: end + unread, records: offsets.length + unread, isLimit: unread > 0 }
-  }
-
-  async #back(place: TopicPartition, from: number, first: number, records: number) {
-    let [offset, found] = [from, 0]
-    for (let span = records; found < records && offset > first; span *= 2) {
-      const [lower, missing] = [Math.max(first, offset - span), records - found]
-      const { offsets, end } = await this.#scan(place, lower, offset)
-      if (end < offset) {
-        const unread = Math.min(missing, offset - first)
-        return { offset: offset - unread, records: found + unread, isLimit: true }
-      }
-      offset = offsets.at(-missing) ?? lower
-      found += Math.min(missing, offsets.length)
-    }
-    return { offset, records: found, isLimit: false }
+    const { records, end } = await this.#scan(place, from, to)
+    return { records: records + to - end, isLimit: end < to }
   }
 
   /** It ends early at an open transaction, at an unreadable record, and when the limits of the counter are reached. */
-  async #scan({ topic, partition }: TopicPartition, from: number, to: number, max = Infinity): Promise<Scanned> {
+  async #scan({ topic, partition }: TopicPartition, from: number, to: number): Promise<Scanned> {
     const { recordBytesMax } = this.clients.env
     const position = new Position(topic, partition, { isReadCommitted: true, checkCrcs: true, recordBytesMax })
     position.seek(from)
     position.endOffset = to
-    const offsets: number[] = []
+    let records = 0
     try {
-      while (position.offset < to && offsets.length < max && this.#left.offsets > 0) {
+      while (position.offset < to && this.#left.offsets > 0) {
         const record = position.next()
         if (record !== undefined) {
-          offsets.push(Number(record.offset))
+          records++
           this.#left.offsets--
         } else if (position.offset < to && !(await this.#fetch(position))) break
       }
     } catch (error) {
       withoutResult(error)
     }
-    return { offsets, end: Math.min(position.offset, to) }
+    return { records, end: Math.min(position.offset, to) }
   }
 
   /** False: it has added nothing to the position. */

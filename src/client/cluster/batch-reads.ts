@@ -1,6 +1,7 @@
 /** Reads the present batches at given offsets of many partitions, with one request for each leader. */
 import { byTopic } from "../../core/base/group-by.js"
 import { zeroUuid } from "../../core/base/ids.js"
+import type { AbortedTransaction } from "../../core/protocol/aborted-transactions.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { fetch } from "../../core/protocol/messages/fetch.js"
@@ -25,6 +26,7 @@ export interface ReadPlace extends TopicPartition {
 export interface ReadBatches {
   /** Empty also before the end, if other partitions have filled the response or the records are withheld. */
   readonly bytes: Buffer
+  readonly aborted: readonly AbortedTransaction[]
   /** The end of the readable records. Infinite if a quota has emptied the response. */
   readonly endOffset: number
 }
@@ -62,6 +64,7 @@ export async function batchesAt(
       const answer = answers.get(nameOf(place))
       return outcome(response.errorCode || (answer?.errorCode ?? Errors.NONE), `partition ${nameOf(place)}`, {
         bytes: (answer?.records as Buffer | null | undefined) ?? Buffer.alloc(0),
+        aborted: answer?.abortedTransactions ?? [],
         endOffset: (readCommitted ? answer?.lastStableOffset : answer?.highWatermark) ?? Number.POSITIVE_INFINITY,
       })
     })

@@ -5,11 +5,16 @@ import { parsePosition } from "./position.js"
 
 const bounds = { start: 10n, end: 100n }
 
-test("a position is the start or end, an offset, or a number of records from them, and always inside the partition", () => {
+test("a position is the start, the end or an offset, and always inside the partition", () => {
   const offset = (text: string) => offsetOf(parsePosition(text, 0), bounds)
   assert.deepEqual(["earliest", "start", "latest", "end"].map(offset), [10n, 10n, 100n, 100n])
   assert.deepEqual(["47", "5", "500"].map(offset), [47n, 10n, 100n])
-  assert.deepEqual(["-5", "-500", "+5", "+500", "-0"].map(offset), [95n, 10n, 15n, 100n, 100n])
+})
+
+test("a signed number counts records from an end, so the bounds do not tell its offset", () => {
+  assert.deepEqual(parsePosition("-5", 0), { kind: "before-end", count: 5n })
+  assert.deepEqual(parsePosition("+5", 0), { kind: "after-start", count: 5n })
+  for (const text of ["-5", "+5"]) assert.equal(offsetOf(parsePosition(text, 0), bounds), undefined)
 })
 
 test("the cluster looks up the offset of a time", () => {

@@ -12,7 +12,7 @@ export function parsePosition(text: string, nowMs: number): Position {
   const match = /^([+-]?)(\d{1,18})$/.exec(text)
   if (match === null)
     throw new UsageError(
-      `${text} is not a position; write earliest, latest, an offset such as 47, -5 (five before the end), +5 (five after the start), @2026-01-31T10:00:00Z or @10m (ten minutes ago)`,
+      `${text} is not a position; write earliest, latest, an offset such as 47, -5 (five records before the end), +5 (five records after the start), @2026-01-31T10:00:00Z or @10m (ten minutes ago)`,
     )
   const kind = match[1] === "+" ? "after-start" : match[1] === "-" ? "before-end" : "offset"
   return { kind, count: BigInt(match[2]!) }

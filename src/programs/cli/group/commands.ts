@@ -77,7 +77,7 @@ const positionFlags = {
 } as const
 
 const positionText =
-  "A position is earliest, latest, an offset such as 47, -5 (five before the end), +5 (five after the start), @2026-01-31T10:00:00Z, or @10m (ten minutes ago). The group must not have members."
+  "A position is earliest, latest, an offset such as 47, -5 (five records before the end), +5 (five records after the start), @2026-01-31T10:00:00Z, or @10m (ten minutes ago). The group must not have members."
 
 const seek = defineCommand({
   docs: {

@@ -187,13 +187,18 @@ async function readAlone(
     return topic.partitions.map((each) => ({ topic: topic.name, partition: each.partition }))
   })
   const partitions = existing.filter((each) => partition === undefined || each.partition === partition)
-  const position = parsePosition(offset ?? (config.from === "earliest" ? "earliest" : "latest"), env.clock.wallMs())
+  // For Kafka's tool, +5 is the offset 5.
+  const position = parsePosition(
+    offset?.replace(/^\+/, "") ?? (config.from === "earliest" ? "earliest" : "latest"),
+    env.clock.wallMs(),
+  )
   // With `topics`, the consumer also reads partitions that are added later.
   const source = partition === undefined ? { partitions, topics } : { partitions: [{ topic: topics[0]!, partition }] }
   // All records of a partition that does not exist yet are newer than the start of this command.
   const from = partitions.length === 0 ? "earliest" : (config.from ?? "earliest")
   const consumer = client.consumer({ ...config, ...source, from })
-  for (const each of await locate(admin, partitions, position)) consumer.seek(each.topic, each.partition, each.offset)
+  const located = await locate(admin, partitions, position, false, config.isolationLevel !== "read_committed")
+  for (const each of located) consumer.seek(each.topic, each.partition, each.offset)
   if (partitions.length === 0 && position.kind === "offset") consumer.seek(topics[0]!, partition!, position.count)
   return { poll: (options) => consumer.poll(options), finish: () => consumer.close() }
 }

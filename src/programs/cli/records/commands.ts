@@ -121,7 +121,7 @@ export const consumeCommand = defineCommand({
   docs: {
     brief: "Print the records of a topic",
     fullDescription:
-      "Waits for new records unless --end is given. An offset is earliest, latest, 47, -5 (five before the end), +5 (five after the start), @2026-01-31T10:00:00Z or @10m (ten minutes ago).\nExamples:\n  ottla consume orders -o earliest -e -f '%p %o %k %v\\n'\n  ottla consume orders -o -10 -n 10\n  ottla consume orders -o @1h -f json\n  ottla consume orders -g billing        (-o counts where the group has no committed offset)",
+      "Waits for new records unless --end is given. An offset is earliest, latest, 47, -5 (five records before the end), +5 (five records after the start), @2026-01-31T10:00:00Z or @10m (ten minutes ago).\nExamples:\n  ottla consume orders -o earliest -e -f '%p %o %k %v\\n'\n  ottla consume orders -o -10 -n 10\n  ottla consume orders -o @1h -f json\n  ottla consume orders -g billing        (-o counts where the group has no committed offset)",
   },
   parameters: {
     flags: {

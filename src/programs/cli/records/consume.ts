@@ -152,7 +152,8 @@ const readingOf = ({
 async function readAlone({ client, admin, env }: Session, flags: ConsumeFlags, topic: string): Promise<Reading> {
   const position = parsePosition(flags.offset ?? "latest", env.clock.wallMs())
   const partitions = await partitionsOf({ admin }, topic, flags.partition)
-  const located = await locate(admin, partitions, position, startsAtOpenTransaction(flags))
+  const countsUncommitted = flags.isolation === "read_uncommitted"
+  const located = await locate(admin, partitions, position, startsAtOpenTransaction(flags), countsUncommitted)
   // A subscription to the topic includes new partitions.
   const topics = flags.partition === undefined ? [topic] : []
   const consumer = client.consumer({ partitions, topics, from: "earliest", ...readingOf(flags) })

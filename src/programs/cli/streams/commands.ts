@@ -36,7 +36,7 @@ const reset = defineCommand({
   docs: {
     brief: "Delete the state of a stopped application, so that it processes its topics again",
     fullDescription:
-      "Sets the offsets of the source topics, and deletes the changelog and repartition topics. The topics with results stay. Asks for confirmation on a terminal. Without a terminal it needs --yes.\nA position is earliest, latest, an offset such as 47, -5 (five before the end), +5 (five after the start), @2026-01-31T10:00:00Z, or @10m (ten minutes ago).\nExamples:\n  ottla streams reset word-count --dry-run\n  ottla streams reset word-count --to @1h --yes",
+      "Sets the offsets of the source topics, and deletes the changelog and repartition topics. The topics with results stay. Asks for confirmation on a terminal. Without a terminal it needs --yes.\nA position is earliest, latest, an offset such as 47, -5 (five records before the end), +5 (five records after the start), @2026-01-31T10:00:00Z, or @10m (ten minutes ago).\nExamples:\n  ottla streams reset word-count --dry-run\n  ottla streams reset word-count --to @1h --yes",
   },
   parameters: {
     flags: {

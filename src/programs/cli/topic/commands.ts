@@ -117,7 +117,7 @@ const trim = defineCommand({
   docs: {
     brief: "Delete the oldest records of a topic",
     fullDescription:
-      "Deletes the records before a position: an offset such as 47, -5 (five before the end), latest, or a time after @, such as @2026-01-31 or @7d (seven days ago).\nExamples:\n  ottla topic trim orders --before @7d --dry-run\n  ottla topic trim orders -p 0 --before 1200 --yes\n  ottla topic trim orders --before latest --yes       (all records)",
+      "Deletes the records before a position: an offset such as 47, -5 (five records before the end), latest, or a time after @, such as @2026-01-31 or @7d (seven days ago).\nExamples:\n  ottla topic trim orders --before @7d --dry-run\n  ottla topic trim orders -p 0 --before 1200 --yes\n  ottla topic trim orders --before latest --yes       (all records)",
   },
   parameters: {
     flags: {

@@ -2,7 +2,7 @@
 import * as v from "valibot"
 import { ambiguityOf, futureOf } from "../../../../client/admin/ambiguous-position.js"
 import { quickAdmin } from "../../../../client/admin/diagnosis/inquirer.js"
-import { locate, type Position, withinBounds } from "../../../../client/admin/positions.js"
+import { locate, type Position, shift, withinBounds } from "../../../../client/admin/positions.js"
 import { deleteGroupWith, retryTopicsToDelete } from "../../../../client/admin/queue-deletion.js"
 import { RecordCounter } from "../../../../client/admin/record-counts.js"
 import { nameOf, type Result } from "../../../../client/cluster/routing.js"
@@ -75,20 +75,19 @@ async function planOffsets(clients: UserClients, move: OffsetMove): Promise<Offs
   const located = await locate(quickAdmin(clients), scope, position)
   const ambiguity = ambiguityOf(position, located, clients.env.clock.wallMs())
   if (ambiguity !== undefined) throw refused(400, ambiguity.problem, 'choose "A time" and write a date, or "The end"')
-  const counter = await RecordCounter.of(clients, scope)
-  const rows: PlannedOffset[] = []
-  for (const [index, each] of located.entries()) {
+  const places = located.map((each, index) => {
     const { before } = scope[index]!
     if (to.kind === "shift" && before === null)
       throw refused(400, `${nameOf(each)} has no committed offset to shift`, "choose other partitions or an offset")
-    const from = Number(before === null ? each.offset : withinBounds(BigInt(before), each))
-    const {
-      offset: after,
-      records,
-      isLimit,
-    } = to.kind === "shift"
-      ? await counter.shift(each, from, to.value)
-      : { offset: Number(each.offset), ...(await counter.count(each, from, Number(each.offset))) }
+    return { ...each, from: Number(before === null ? each.offset : withinBounds(BigInt(before), each)) }
+  })
+  const shifted = to.kind === "shift" ? await shift(quickAdmin(clients), places, to.value) : undefined
+  const counter = await RecordCounter.of(clients, scope)
+  const rows: PlannedOffset[] = []
+  for (const [index, { from, ...each }] of places.entries()) {
+    const { before } = scope[index]!
+    const after = shifted?.[index]?.offset ?? Number(each.offset)
+    const { records, isLimit } = shifted?.[index] ?? (await counter.count(each, from, after))
     const lag = partitionLag({ start: Number(each.start), end: Number(each.end) }, after)
     rows.push({
       ...scope[index]!,
