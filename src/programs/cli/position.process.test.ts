@@ -129,3 +129,43 @@ test("a dry run of a trim names unread records, and refuses a compacted topic an
   const { code, err } = await ottla("topic trim table --before latest --dry-run")
   assert.match(`${code} ${err}`, /^1 .*compacted topic/)
 })
+
+/** The committed records a to e have the offsets 0, 2, 7, 9 and 10. X, Y and Z are aborted, and the end is 14. */
+async function createWithTransactions(topic: string): Promise<void> {
+  await client.admin().createTopics([{ name: topic, partitions: 1 }])
+  const producer = client.producer({ transactionalId: topic })
+  for (const values of ["a", "b", "XY", "c", "d", "e", "Z"]) {
+    const records = [...values].map((key) => ({ topic, key, value: JSON.stringify({ key }) }))
+    if (values === "d") await client.producer().sendAll(records)
+    else {
+      const transaction = await producer.begin()
+      await transaction.sendAll(records)
+      await (values === values.toUpperCase() ? transaction.abort() : transaction.commit())
+    }
+    // It ends when the marker is stored.
+    await Array.fromAsync(client.consumer({ topics: [topic], from: "earliest", until: "latest" }))
+  }
+}
+
+test("a reader that starts at -N or +N counts the records that it gets", async () => {
+  await createWithTransactions("read")
+  const printed = async (flags: string): Promise<string> =>
+    (await ottla(`consume read -e -f %k ${flags}`)).out.replaceAll("\n", "")
+  assert.deepEqual([await printed("-o -3"), await printed("-o +2")], ["cde", "cde"])
+  assert.equal(await printed("-o -5 --isolation read_uncommitted"), "YcdeZ")
+  assert.equal(await printed("-o +3 --isolation read_uncommitted"), "YcdeZ")
+  const { out, err } = await broker.run(["query", "--from", "-2", "-o", "json", "SELECT ROWOFFSET FROM `read`"])
+  assert.deepEqual(out.match(/\d+/g), ["9", "10"], err)
+})
+
+test("a move and a trim to -N leave N committed records", async () => {
+  await createWithTransactions("kept")
+  assert.equal((await ottla("group seek kept --topic kept --to -2")).out, "kept-0: (none) -> 9\n")
+  assert.match((await ottla("topic trim kept --before -2 --yes")).out, /: 3 records before 9/)
+  assert.equal((await ottla("cat kept -f %k")).out.replaceAll("\n", ""), "de")
+})
+
+test("the end of a partition minus its start is called offsets", async () => {
+  await createWithTransactions("named")
+  assert.match((await ottla("topic describe named")).out, /END +OFFSETS\n.* 14 +14\n/)
+})

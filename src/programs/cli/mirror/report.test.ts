@@ -45,7 +45,7 @@ test("the loss is the sum of records and the longest time, without stopped parti
   ] as const
   assert.equal(
     describeLines(mirrorOf([...partitions]), false, "")[0],
-    "Lost if the source fails now: 1,005 records of the last 2.5s",
+    "Lost if the source fails now: 1,005 offsets of the last 2.5s",
   )
 })
 
@@ -56,7 +56,7 @@ test("the loss is a lower bound if the source is silent, a partition does not as
     mirrorOf([{ lagRecords: null }]),
     mirrorOf([{}], { skipped: [{ kind: "topic", name: "other", reason: "it exists here" }] }),
   ])
-    assert.match(lossText(lossOf(mirror)), /^at least 0 records; this is only a lower bound/)
+    assert.match(lossText(lossOf(mirror)), /^at least 0 offsets; this is only a lower bound/)
   assert.equal(lossText(lossOf(mirrorOf([{}]))), "no record")
 })
 

@@ -15,7 +15,7 @@ import { durationText, table, visible } from "../../command/text.js"
 const listedMax = 20
 
 export function lossText({ records, ms, lowerBoundBecause }: Loss): string {
-  const amount = `${counted(records, "record")}${records > 0 && ms > 0 ? ` of the last ${durationText(ms)}` : ""}`
+  const amount = `${counted(records, "offset")}${records > 0 && ms > 0 ? ` of the last ${durationText(ms)}` : ""}`
   if (lowerBoundBecause === null) return records === 0 ? "no record" : amount
   return `at least ${amount}; this is only a lower bound: ${visible(lowerBoundBecause)}`
 }

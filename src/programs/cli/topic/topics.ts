@@ -195,7 +195,7 @@ export function describedLines({ name, topicId, partitions, configs }: Described
     `topic ${name} (${topicId}): ${partitions.length} partition${partitions.length === 1 ? "" : "s"}, ${fewest < replicas ? `${fewest} to ` : ""}${replicas} replica${replicas === 1 ? "" : "s"} each${late > 0 ? `, ${late} with replicas out of sync` : ""}`,
     ...settings.map(([setting, value]) => `  ${setting} = ${value ?? "(secret)"}`),
     ...table(
-      ["PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN SYNC", "START", "END", "RECORDS"],
+      ["PARTITION", "LEADER", "EPOCH", "REPLICAS", "IN SYNC", "START", "END", "OFFSETS"],
       partitions.map(({ partition, leader, leaderEpoch, replicas: all, isr, startOffset, endOffset }) => [
         String(partition),
         leader < 0 ? "none" : String(leader),

@@ -36,7 +36,7 @@ test(
       .row(/east1 MIRRORING.*exact/)
       .getByRole("link")
       .click()
-    await c.page.getByText("Lost if the source fails now: 0 records.").waitFor()
+    await c.page.getByText("Lost if the source fails now: 0 offsets.").waitFor()
     await c.checkAccessibility()
     await c.button("Pause").click()
     await c.submit()

@@ -81,7 +81,7 @@ function Loss({ mirror: { loss, partitions } }: Props) {
   if (loss === null)
     return <Note>{partitions.length > 0 ? "All topics are stopped." : "No topic is being copied."}</Note>
   const { records, ms, lowerBoundBecause } = loss
-  const amount = `${plural(records, "record")}${records > 0 && ms > 0 ? ` of the last ${durationText(ms)}` : ""}`
+  const amount = `${plural(records, "offset")}${records > 0 && ms > 0 ? ` of the last ${durationText(ms)}` : ""}`
   return (
     <Note tone={lowerBoundBecause !== null ? "warn" : records === 0 ? "good" : undefined}>
       <p>

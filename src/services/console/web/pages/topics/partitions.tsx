@@ -8,7 +8,7 @@ import { bytesText, countText } from "../../kit/format.js"
 import { Badge, Empty, Loaded } from "../../kit/layout.js"
 import { href, useParam } from "../../kit/router.js"
 import { type Column, Table } from "../../kit/table.js"
-import { Gaps, recordsNote } from "./parts.js"
+import { Gaps, offsetsNote } from "./parts.js"
 
 const brokers = (title: string, width: number, of: (row: PartitionRow) => readonly number[]): Column<PartitionRow> => ({
   title,
@@ -52,7 +52,7 @@ const columnsOf = (topic: string, mayRead: boolean): Column<PartitionRow>[] => [
   brokers("In sync", 8, ({ isr }) => isr),
   numbers("Start", ({ start }) => start),
   numbers("End", ({ end }) => end),
-  numbers("Records", ({ start, end }) => (start === null || end === null ? null : end - start)),
+  numbers("Offsets", ({ start, end }) => (start === null || end === null ? null : end - start)),
   numbers("Size", ({ bytes }) => bytes, bytesText),
   {
     title: "Problems",
@@ -89,7 +89,7 @@ export function Partitions({ topic, mayRead }: { readonly topic: string; readonl
             empty={<Empty title="No partition has a problem" />}
           />
           <Gaps gaps={gaps} />
-          <p class="muted">{recordsNote}</p>
+          <p class="muted">{offsetsNote}</p>
         </>
       )}
     </Loaded>

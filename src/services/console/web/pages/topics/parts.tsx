@@ -3,8 +3,8 @@ import type { ListedTopic, TopicUsage } from "../../../shared/topics.js"
 import { bytesText, countText, durationText } from "../../kit/format.js"
 import { Badge, Note } from "../../kit/layout.js"
 
-export const recordsNote =
-  "Records: the end offsets minus the start offsets. A topic with compaction or transactions has fewer. Size: one replica of each partition."
+export const offsetsNote =
+  "Offsets: the end minus the start of each partition. A topic with compaction or transactions has fewer records. Size: one replica of each partition."
 
 export function healthText({ offline, underReplicated }: ListedTopic): string {
   if (offline > 0) return `${countText(offline)} offline`

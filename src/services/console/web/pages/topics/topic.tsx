@@ -17,7 +17,7 @@ import { ResourceAcls } from "../security/resource-acls.js"
 import { Settings } from "../settings/settings.js"
 import { CreateTopic } from "./create-topic.js"
 import { Partitions } from "./partitions.js"
-import { Health, recordsNote, retentionText } from "./parts.js"
+import { Health, offsetsNote, retentionText } from "./parts.js"
 import { TopicActions } from "./topic-actions.js"
 
 function Missing({ name }: { readonly name: string }) {
@@ -50,7 +50,7 @@ function Topic({ topic }: { readonly topic: DescribedTopic }) {
           Health: <Health topic={topic} />,
           Partitions: countText(topic.partitions),
           Replicas: topic.replicas,
-          Records: <span title={recordsNote}>{countText(usage?.records)}</span>,
+          Offsets: <span title={offsetsNote}>{countText(usage?.records)}</span>,
           Size: bytesText(usage?.bytes),
           Cleanup: usage?.cleanupPolicy ?? "–",
           Retention: retentionText(usage),

@@ -11,7 +11,7 @@ import { Empty, Failed, Loaded, Page } from "../../kit/layout.js"
 import { href, useParam } from "../../kit/router.js"
 import { type Column, Table } from "../../kit/table.js"
 import { CreateTopic } from "./create-topic.js"
-import { Gaps, Health, healthText, isOnlyCompacted, recordsNote, retentionText } from "./parts.js"
+import { Gaps, Health, healthText, isOnlyCompacted, offsetsNote, retentionText } from "./parts.js"
 
 interface Row extends ListedTopic {
   readonly usage: TopicUsage | undefined
@@ -30,7 +30,7 @@ const columns: readonly Column<Row>[] = [
   numbers("Partitions", 6.25, ({ partitions }) => partitions),
   numbers("Replicas", 5.5, ({ replicas }) => replicas),
   { title: "Health", width: 8.5, value: healthText, show: (row) => <Health topic={row} /> },
-  numbers("Records", 7.5, ({ usage }) => usage?.records),
+  numbers("Offsets", 7.5, ({ usage }) => usage?.records),
   numbers("Size", 5.25, ({ usage }) => usage?.bytes, bytesText),
   numbers("Records/s", 6.25, ({ rates }) => rates?.recordsInPerS, rateText),
   numbers("In/s", 5.25, ({ rates }) => rates?.bytesInPerS, bytesText),
@@ -88,7 +88,7 @@ export function TopicsPage() {
               }
             />
             <Gaps gaps={usage.data?.gaps} />
-            {rows.length > 0 && <p class="muted">{recordsNote}</p>}
+            {rows.length > 0 && <p class="muted">{offsetsNote}</p>}
           </>
         )}
       </Loaded>
