@@ -28,6 +28,7 @@ import * as groups from "./groups.js"
 import { ExactMirrors } from "./mirrors.js"
 import * as quotas from "./quotas.js"
 import * as records from "./records.js"
+import { shiftByRecords } from "./record-shifts.js"
 import * as recovery from "./recovery.js"
 import { describeRemoteLogs } from "./remote-logs.js"
 import * as replicas from "./replicas.js"
@@ -97,6 +98,8 @@ export class Admin {
   readonly findOffsets = this.#method(records.findOffsets)
   /** @internal */
   readonly listOffsetsWithMarkers = this.#method(records.listOffsetsWithMarkers)
+  /** @internal */
+  readonly shiftByRecords = this.#method(shiftByRecords)
   /** Deletes all records before an offset permanently. */
   readonly deleteRecords = this.#method(records.deleteRecords)
   /** Returns the producers that have written to partitions recently. */

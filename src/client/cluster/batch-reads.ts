@@ -1,7 +1,7 @@
 /** Reads the present batches at given offsets of many partitions, with one request for each leader. */
 import { byTopic } from "../../core/base/group-by.js"
 import { zeroUuid } from "../../core/base/ids.js"
-import { type AbortedTransaction } from "../../core/protocol/aborted-transactions.js"
+import type { AbortedTransaction } from "../../core/protocol/aborted-transactions.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { fetch } from "../../core/protocol/messages/fetch.js"
