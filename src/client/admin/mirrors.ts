@@ -226,7 +226,7 @@ export class ExactMirrors implements ComparingMirrors {
       await this.#until(longer, name, wait, (mirror) =>
         firstOf(
           active(mirror).filter((row) => row.state !== "MIRRORING" || missing(row) > 0),
-          (row) => (row.state === "MIRRORING" ? `lacks ${missing(row)} records` : `is ${row.state}`),
+          (row) => (row.state === "MIRRORING" ? `lacks ${missing(row)} offsets` : `is ${row.state}`),
         ),
       )
       ends = (await this.#sync(longer, name, "readEnds", topics)).ends

@@ -45,7 +45,8 @@ export function offsetOf(position: Position, { start, end }: Bounds): bigint | u
  * before its first open transaction.
  *
  * A number of records counts the committed ones before the first open transaction, or with `countsUncommitted` all.
- * That needs the permission to read. Errors: those of the client.
+ * That needs the permission to read. A time passes aborted records, unless they count.
+ * Errors: those of the client.
  */
 export async function locate(
   admin: Admin,
@@ -77,7 +78,10 @@ export async function locate(
     })
   }
   // After the ends, because an end that is read later can be after a record that is newer than the time.
-  const times = position.kind === "time" ? await offsets(admin, of({ timestamp: position.timestamp })) : undefined
+  const times =
+    position.kind === "time"
+      ? offsetsIn(await admin.findOffsets(of({ timestamp: position.timestamp }), {}, !countsUncommitted))
+      : undefined
   return partitions.map(({ topic, partition }, index) => {
     const bounds = { start: starts[index]!, end: ends[index]! }
     const found = times?.[index] ?? -1n
@@ -120,7 +124,11 @@ async function offsets(
   queries: Parameters<Admin["listOffsets"]>[0],
   readCommitted = false,
 ): Promise<bigint[]> {
-  return (await admin.listOffsets(queries, { readCommitted })).map((each) => {
+  return offsetsIn(await admin.listOffsets(queries, { readCommitted }))
+}
+
+function offsetsIn(found: Awaited<ReturnType<Admin["listOffsets"]>>): bigint[] {
+  return found.map((each) => {
     if (each.error !== undefined) throw each.error
     return each.offset
   })

@@ -1,6 +1,7 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import { simulate } from "../../programs/testing/index.js"
+import { locate } from "../admin/positions.js"
 
 test("a time passes markers, and for a reader of committed records also aborted ones", () =>
   simulate({ seeds: 1, topics: { t: 1 } }, async (world) => {
@@ -18,4 +19,9 @@ test("a time passes markers, and for a reader of committed records also aborted 
     }
     assert.deepEqual(await read("read_committed"), ["2"])
     assert.deepEqual(await read("read_uncommitted"), ["aborted", "0", "1", "2"])
+    const [place] = await locate(client.admin(), [{ topic: "t", partition: 0 }], {
+      kind: "time",
+      timestamp: startMs + 2,
+    })
+    assert.equal(place!.offset, 6n)
   }))

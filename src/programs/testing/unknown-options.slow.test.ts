@@ -117,7 +117,7 @@ withBroker("each method of the admin client refuses an unknown option, also if i
     [/Broker$/, [9]],
     [/^(set|delete)User$/, [{ name: "u", password: "p" }]],
   ]
-  const internal = ["connectTo", "countDeadLetters"]
+  const internal = ["connectTo", "countDeadLetters", "shiftByRecords", "listNotedOffsets"]
   const methods = Object.entries(admin).filter(([name, each]) => typeof each === "function" && !internal.includes(name))
   assert.ok(methods.length > 55)
   for (const [name, method] of methods) {

@@ -23,8 +23,8 @@ import { mergedRecords } from "./merged-reader.js"
 type Found = TopicSchemas[Part]
 
 const formats = { AVRO: "AVRO", PROTOBUF: "PROTOBUF", JSON: "JSON_SR" } as const
-/** Of each partition. The last offsets can be markers of transactions, or records without a value. */
-const sampledOffsets = 4n
+/** Of each partition. The last ones can be without a value. */
+const sampledRecords = 4n
 const samplesMax = 100
 
 /** A schema that is missing, forbidden or unusable leaves the columns without types. Its records report the cause. */
@@ -97,7 +97,7 @@ export class QueryRegistry implements Registry {
     const schemas = new Map<string, TopicSchemas>()
     for (const topic of topics) {
       const samples: ConsumerRecord[] = []
-      const from = new Map([[topic, { kind: "before-end", count: sampledOffsets } as const]])
+      const from = new Map([[topic, { kind: "before-end", count: sampledRecords } as const]])
       for await (const { records } of mergedRecords(this.session, from, "sample", signal)) {
         samples.push(...records.slice(0, samplesMax))
         if (samples.length >= samplesMax) break

@@ -177,7 +177,7 @@ export class GroupCopier {
         if (decision.action === "keep") copies.set(key, { topic, partition, offset: decision.offset })
         else if (copy !== undefined) copies.set(key, copy)
         if (missing <= 0) continue
-        reason ??= `it would read ${missing} records of ${key} again, which are not copied yet`
+        reason ??= `it would read ${missing} offsets of ${key} again, which are not copied yet`
         isComplete = false
       }
     }
