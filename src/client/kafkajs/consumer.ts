@@ -178,7 +178,8 @@ export class Consumer {
   }
 
   /**
-   * Resolves when the consumer has joined its group and skips no later message, or has crashed. It runs until `stop` or
+   * Resolves when the consumer has joined its group and skips no later message, or has crashed. With
+   * `autoCommit: false`, that holds through a restart only after its first commit. It runs until `stop` or
    * `disconnect`. If the program's function fails, the batch is retried. If it still fails, `consumer.crash` is emitted
    * and it restarts.
    * `seek`, `pause` and `commitOffsets` can be called immediately, without waiting for this promise.
@@ -220,6 +221,7 @@ export class Consumer {
       groupId: this.config.groupId,
       metadataFor: (topic) => core.starts.metadataFor(topic),
       lifeOf: (given) => core.lifeOf(given, given.offset),
+      storeStarts: () => core.commit([]),
       committed: (offsets) => this.#partitions.committedByProgram(offsets),
     })
     for (const [topic, isFromBeginning] of beginnings)

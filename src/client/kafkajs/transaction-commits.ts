@@ -18,6 +18,8 @@ export interface CommittingMember {
   metadataFor(topic: string): string
   /** See `GroupConsumer.lifeOf`. */
   lifeOf(offset: CommittedOffset): TopicLife | undefined
+  /** Errors: those of `GroupConsumer.commit`. */
+  storeStarts(): Promise<void>
   committed(offsets: readonly CommittedOffset[]): void
 }
 
@@ -36,6 +38,11 @@ export class TransactionCommits {
 
   lifeOf(groupId: string, offset: CommittedOffset): TopicLife | undefined {
     return [...this.#members].flatMap((member) => (member.groupId === groupId ? (member.lifeOf(offset) ?? []) : []))[0]
+  }
+
+  /** Await it before a transaction gets offsets of the group. A start that was stored later would replace them. */
+  async storeStarts(groupId: string): Promise<void> {
+    await Promise.all([...this.#members].filter((each) => each.groupId === groupId).map((each) => each.storeStarts()))
   }
 
   report({ groupId, offsets }: GroupOffsets): void {

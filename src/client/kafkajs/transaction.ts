@@ -28,6 +28,8 @@ export async function beginTransaction(
 ): Promise<Transaction> {
   const core = (await translated(producer.begin())) as OpenTransaction
   const sent: GroupOffsets[] = []
+  /** Each `sendOffsets` first stores the starts of its group. If that fails, the transaction lacks its offsets. */
+  const storing: Promise<void>[] = []
   let isEnding = false
   const isActive = () => core.isOpen && !isEnding
   const check = () => {
@@ -68,11 +70,13 @@ export async function beginTransaction(
         }),
       )
       const ofGroup = { groupId: consumerGroupId, offsets }
-      await translated(core.sendOffsets(ofGroup))
+      const starts = commits?.storeStarts(consumerGroupId) ?? Promise.resolve()
+      storing.push(starts)
+      await translated(starts.then(() => core.sendOffsets(ofGroup)))
       sent.push(ofGroup)
     },
     commit: async () => {
-      await end(() => core.commit())
+      await end(() => Promise.all(storing).then(() => core.commit()))
       for (const ofGroup of sent) commits?.report(ofGroup)
     },
     abort: () => end(() => core.abort()),

@@ -12,7 +12,7 @@ import { BrokerError, ConfigError, GroupError } from "../../errors.js"
 import type { TopicPartition } from "../record-reader.js"
 import { withStored } from "../../positions/commit-notes.js"
 import { recreatedText } from "./commit-topics.js"
-import type { Membership } from "./membership.js"
+import { type Membership, partitionKey } from "./membership.js"
 import type { GroupOffsets, OffsetToCommit } from "./offsets.js"
 import type { Assigned, Processed, Start } from "./processed.js"
 import type { Starts } from "./starts.js"
@@ -46,6 +46,21 @@ const idleCommitGapMs = 500
 const isTooLarge = (error: unknown): boolean =>
   error instanceof BrokerError && error.errorCode === Errors.OFFSET_METADATA_TOO_LARGE
 
+const keyOf = ({ topic, partition }: TopicPartition): string => partitionKey(topic, partition)
+
+/** A seek to the end finds a further start in a partition, and the last one counts. */
+function entriesOf(starts: readonly Start[]): OffsetToCommit[] {
+  const last = new Map(starts.filter((start) => start.isUncommitted()).map((start) => [start.assigned, start.offset]))
+  return [...last].map(([{ topic, partition, position }, offset]) => ({
+    topic,
+    partition,
+    offset,
+    leaderEpoch: -1,
+    metadata: "",
+    life: position.life,
+  }))
+}
+
 export class Commits {
   /** Resolves when the last call of `commitStarts` has ended. */
   starting: Promise<void> | undefined
@@ -74,12 +89,18 @@ export class Commits {
   }
 
   /**
+   * The same request stores the `starts` of other partitions, as `commitStarts` does.
    * Errors: those of `commitProcessed`; ConfigError for an invalid offset; GroupError for a partition that is not
    * assigned to this consumer, and for an offset of an earlier topic with the same name.
    */
-  async commit(offsets: readonly OffsetAndMetadata[]): Promise<void> {
+  async commit(offsets: readonly OffsetAndMetadata[], starts: readonly Start[] = []): Promise<void> {
     const entries = offsets.map((each) => this.#entryOf(each))
-    await this.#commit(() => entries, this.options.requestTimeoutMs)
+    const { requestTimeoutMs } = this.options
+    if (starts.length === 0) return this.#commit(() => entries, requestTimeoutMs)
+    const named = new Set(entries.map(keyOf))
+    const isOther = (partition: TopicPartition): boolean => !named.has(keyOf(partition))
+    const collect = (): OffsetToCommit[] => [...entries, ...entriesOf(starts).filter(isOther)]
+    await this.#commit(collect, requestTimeoutMs, (partition) => isOther(partition) && this.#isMark(partition))
   }
 
   #entryOf({ topic, partition, offset, metadata = "" }: OffsetAndMetadata): OffsetToCommit {
@@ -111,21 +132,14 @@ export class Commits {
    * start at the beginning still gets all records.
    */
   commitStarts(starts: readonly Start[], level: "debug" | "warn" = "warn"): void {
-    const collect = (): OffsetToCommit[] =>
-      starts
-        .filter((start) => start.isUncommitted())
-        .map(({ assigned: { topic, partition, position }, offset }) => ({
-          topic,
-          partition,
-          offset,
-          leaderEpoch: -1,
-          metadata: "",
-          life: position.life,
-        }))
-    const { autoCommitIntervalMs, requestTimeoutMs } = this.options
-    const isMark = ({ topic, partition }: TopicPartition): boolean =>
-      autoCommitIntervalMs === undefined && this.processed.of(topic, partition)!.committed < 0
-    this.starting = this.#orLog(this.#commit(collect, Math.min(requestTimeoutMs, goodbyeMs), isMark), level)
+    const withinMs = Math.min(this.options.requestTimeoutMs, goodbyeMs)
+    const isMark = (partition: TopicPartition): boolean => this.#isMark(partition)
+    const committed = this.#commit(() => entriesOf(starts), withinMs, isMark)
+    this.starting = this.#orLog(committed, level)
+  }
+
+  #isMark({ topic, partition }: TopicPartition): boolean {
+    return this.options.autoCommitIntervalMs === undefined && this.processed.of(topic, partition)!.committed < 0
   }
 
   #commitLater(): void {
@@ -217,10 +231,16 @@ export class Commits {
         const { metadata } = this.starts.noted(each, isMark?.(each))
         return { ...each, metadata: withStored(metadata, this.processed.of(each.topic, each.partition)?.stored) }
       })
-    const committed = await this.offsets.commit(noted, withinMs, isOurs).catch((error: unknown) => {
+    // No step may lie between a commit and `#committed`. The next commit would replace its offsets by their starts.
+    const send = (offsets: () => readonly OffsetToCommit[]): Promise<void> =>
+      this.offsets.commit(offsets, withinMs, isOurs).then((committed) => this.#committed(committed))
+    await send(noted).catch((error: unknown) => {
       if (!isTooLarge(error)) throw error
-      return this.offsets.commit(collect, withinMs, isOurs)
+      return send(collect)
     })
+  }
+
+  #committed(committed: readonly OffsetToCommit[]): void {
     for (const each of committed) {
       const assigned = this.processed.of(each.topic, each.partition)
       if (assigned !== undefined && assigned.position.life === each.life) this.processed.committed(assigned, each)

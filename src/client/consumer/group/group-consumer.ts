@@ -99,6 +99,11 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   #refusal: ClientError | undefined
   /** The consumer is leaving its group, and nothing can be committed. */
   #isLeaving = false
+  /**
+   * The program has called `commit`, so it wants the next member to continue. A group that never commits must get no
+   * start: nothing would move it, and each restart or rebalance would repeat all records since then.
+   */
+  #programCommits = false
 
   constructor(
     env: Env,
@@ -347,9 +352,15 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   }
 
   #commitStarts(starts: readonly Start[]): void {
-    if (this.commitsStarts) this.#commits.commitStarts(starts)
+    if (this.commitsStarts || this.#storesStartsForProgram) this.#commits.commitStarts(starts)
     else this.transactional.startsAtEnd(starts)
     this.#startWatch.found(starts)
+  }
+
+  /** `process` stores its starts in transactions, and Kafka's tools commit only what the originals do. */
+  get #storesStartsForProgram(): boolean {
+    if (!this.#programCommits || this.commitsStarts || !this.starts.isAtEnd) return false
+    return this.transactional.process === undefined && this.options.resetsAsKafka !== true
   }
 
   /**
@@ -435,6 +446,8 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
   /**
    * Commits these offsets. Without `offsets`, commits all processed records: those that `poll` or an iteration has
    * returned, or, during a `run`, those before the first unfinished record. Resolves when the offsets are committed.
+   * From its first call on, also with `[]`, a consumer with `from: "latest"` stores where it starts in its other
+   * partitions, so that a restart skips nothing.
    * Errors: GroupError if the partitions belong to another member; BrokerError; ConnectionError; ClosedError;
    * ConfigError; the signal's reason.
    */
@@ -442,7 +455,9 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     refuseUnknownOptions("commit", options, onlySignal)
     if (this.#isLeaving) throw new ClosedError("the consumer")
     return unlessAborted(options, () => {
-      if (offsets !== undefined) return this.#commits.commit(offsets)
+      this.#programCommits = true
+      if (offsets !== undefined)
+        return this.#commits.commit(offsets, this.#storesStartsForProgram ? this.#startWatch.uncommitted : [])
       if (this.#processed.work === undefined) this.#processed.processed()
       return this.#commits.commitProcessed()
     })
