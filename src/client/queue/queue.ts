@@ -38,6 +38,7 @@ import { mayRead, permitted } from "./retry-topics.js"
 import { checkRules, setsRules, warnOfStoredRules, warnUnlessPriorities } from "./rules.js"
 import { type MemberOptions, ShareMember, type Taker } from "./share-member.js"
 import { noShareGroups } from "./share-membership.js"
+import { storeStartAtEnd } from "./start-at-end.js"
 import { thrownText } from "../thrown-text.js"
 import type { Tracing } from "../tracing/tracing.js"
 import { failed, type Status, starting, stopped, waiting, working } from "../status.js"
@@ -168,8 +169,8 @@ export class Queue<R = ConsumerRecord, Result = unknown> implements AsyncDisposa
 
   /**
    * Joins the group, and resolves when the member has partitions. Call it before a `receive` with a short `wait`, which
-   * would otherwise end before the first assignment. A new group with "latest" starts during this call; with Apache
-   * Kafka only if `run` or `receive` waits too. Errors: as `receive`; the signal's reason.
+   * would otherwise end before the first assignment. A new group with "latest" starts during this call. Errors: as
+   * `receive`; the signal's reason.
    */
   async ready(options: Abortable = {}): Promise<void> {
     refuseUnknownOptions("ready", options, onlySignal)
@@ -287,6 +288,7 @@ export class Queue<R = ConsumerRecord, Result = unknown> implements AsyncDisposa
       )
     if (defined === undefined && !("share.isolation.level" in settings))
       await readCommitted(this.cluster, this.#admin, group, signal)
+    if (defined === undefined) await storeStartAtEnd(this.cluster, this.#admin, this.options, signal)
     this.warnings = await warnOfStoredRules(this.cluster, this.#admin, this.options, signal, this.#passesJobsOn)
   }
 
