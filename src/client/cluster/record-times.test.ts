@@ -3,8 +3,8 @@ import { test } from "node:test"
 import { simulate } from "../../programs/testing/index.js"
 import { locate } from "../admin/positions.js"
 
-test("a time passes markers, and for a reader of committed records also aborted ones", () =>
-  simulate({ seeds: 1, topics: { t: 1 } }, async (world) => {
+test("a time passes markers, and for a reader of committed records also aborted ones", async () => {
+  await simulate({ seeds: 1, topics: { t: 1 } }, async (world) => {
     const [client, startMs] = [world.client(), Date.now() - 60_000]
     const aborted = await client.producer({ transactionalId: "a" }).begin()
     await aborted.send({ topic: "t", value: "aborted" })
@@ -24,4 +24,5 @@ test("a time passes markers, and for a reader of committed records also aborted 
       timestamp: startMs + 2,
     })
     assert.equal(place!.offset, 6n)
-  }))
+  })
+})

@@ -111,7 +111,7 @@ export class InputWaits {
     return blocker
   }
 
-  /** The queues that are read ahead together with this one, including itself. Undefined: its topic is in no such list. */
+  /** The queues that are read ahead together with this one, including itself. Undefined: it is in no such list. */
   togetherWith(queue: SourceQueue): readonly SourceQueue[] | undefined {
     return this.#together.get(queue)
   }

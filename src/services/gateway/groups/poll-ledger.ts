@@ -54,7 +54,7 @@ export interface Progress extends Partition {
   gapFrom?: number | undefined
   /** The last offset that was given to a write, or at which the consumer has begun. Undefined: it is not known. */
   committed?: number | undefined
-  /** The start of a hold that a seek back has ended. No poll crosses it, so a commit of that hold passes none before. */
+  /** The start of a hold that a seek back has ended. No poll crosses it, so a commit of that hold skips nothing. */
   endedFrom?: number | undefined
 }
 
