@@ -38,11 +38,11 @@ export function withReaderNote(metadata: string, refusesDelays: boolean): string
   return takesNotes(own) ? `${own}${refusesDelays ? delaysNote : readerNote}${metadata.slice(own.length)}` : metadata
 }
 
-/** Takes the place of the reader's note in the metadata of Kafka Streams, which is base64 and has named times. */
-export const streamsReaderName = "@1reader"
+/** Takes the place of the reader's note in the JSON of the HTTP API, and in the base64 of Kafka Streams. */
+export const readerName = "@1reader"
 
 export const hasReaderNote = (metadata: string): boolean =>
-  metadata.includes(readerNote) || Buffer.from(metadata, "base64").includes(streamsReaderName)
+  metadata.includes(readerNote) || metadata.includes(readerName) || Buffer.from(metadata, "base64").includes(readerName)
 
 export const hasDelaysNote = (metadata: string): boolean => metadata.includes(delaysNote)
 

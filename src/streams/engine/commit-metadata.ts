@@ -2,7 +2,7 @@
  * Encodes the metadata of a committed offset as Kafka Streams does: the time of the partition, and named times of
  * operators.
  */
-import { streamsReaderName } from "../../client/positions/commit-notes.js"
+import { readerName } from "../../client/positions/commit-notes.js"
 import { murmur2 } from "../../core/base/murmur2.js"
 import { BinaryReader, binaryOf, bytesOf, int32, int64, sized, textOf } from "../binary.js"
 
@@ -64,7 +64,7 @@ export function withTaskNotes(metadata: string, changelogs: readonly string[]): 
   const { partitionTime, times } = decodeCommitMetadata(metadata)
   const noted = new Map(times)
   for (const changelog of changelogs) noted.set(writtenName(changelog), 1)
-  noted.set(streamsReaderName, 1)
+  noted.set(readerName, 1)
   return encodeCommitMetadata({ partitionTime, times: noted })
 }
 

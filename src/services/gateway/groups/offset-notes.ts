@@ -1,5 +1,6 @@
 /** Writes and reads what a gateway stores in the metadata of a committed offset, for its successor. */
 import * as v from "valibot"
+import { readerName } from "../../../client/positions/commit-notes.js"
 
 const prefix = "ottla-http 1 "
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
@@ -19,7 +20,7 @@ const textSchema = v.pipe(v.string(), v.parseJson(), noteSchema)
 export type OffsetNote = v.InferOutput<typeof noteSchema>
 
 export const noteText = (note: OffsetNote): string =>
-  Object.values(note).some((each) => each !== undefined) ? prefix + JSON.stringify(note) : ""
+  Object.values(note).some((each) => each !== undefined) ? prefix + JSON.stringify({ ...note, [readerName]: true }) : ""
 
 /** The metadata of other clients is an empty note. */
 export function parseNote(metadata: string): OffsetNote {
