@@ -16,6 +16,7 @@ const stories = {
     "saved query, latest, 1: start, send 0, kill",
     "push query, latest, 1: send 0, start, recreate, send 0",
     "event stream, latest, 1: send 0, send 0, start, kill, wipe, send 0, send 0",
+    "HTTP jobs, earliest, 1: start, import 0, wipe, send 0",
     "ottla consume, latest, 1: start, send 0, wipe, send 0",
   ],
   "an open transaction hides no acknowledged row": [

@@ -274,6 +274,8 @@ export class Queue<R = ConsumerRecord, Result = unknown> implements AsyncDisposa
     const features = await this.#admin.describeFeatures({ signal })
     const level = features.find(({ name }) => name === "share.version")?.level ?? 0
     if (level < 1) throw noShareGroups(group, null)
+    for (const each of await this.#admin.describeTopics(this.options.topics, { signal }))
+      if (each.error === undefined) this.#member.routes.preparedFor(each.name, each.topicId)
     if (setsRules(settings)) await checkRules(this.cluster, this.#admin, this.options, signal)
     if (this.options.results !== undefined) await ensureResultsTopic(this.cluster, this.#admin, this.options, signal)
     await this.#writeSettings()

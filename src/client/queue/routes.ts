@@ -57,6 +57,11 @@ export class Routes {
     cluster.refresh()
   }
 
+  /** The group is prepared for the topic with this id. Another one is a new topic, even before the first fetch. */
+  preparedFor(topic: string, topicId: Uuid): void {
+    this.#topics.set(topic, { topicId, isReady: true })
+  }
+
   #isReady(topic: string, topicId: Uuid): boolean {
     const known = this.#topics.get(topic)
     if (known?.topicId === topicId) return known.isReady
