@@ -132,7 +132,7 @@ const faults: readonly Fault[] = [
     async cause({ admin, cluster }) {
       await admin.createTopics([
         { name: "single", assignments: [[3]] },
-        { name: "strict", assignments: [[2, 3]] },
+        { name: "strict", assignments: [[2, 3]], configs: { "min.insync.replicas": "2" } },
         { name: "unclean", assignments: [[2, 3]], configs: { "min.insync.replicas": "1" } },
       ])
       await setTopic(admin, "unclean", "unclean.leader.election.enable", "true")

@@ -14,7 +14,7 @@ test("a time is not located after a newer record that arrives during the search"
     await Promise.resolve()
     return [{ offset: query!.at === "latest" ? end : 0n }]
   }
-  const admin = { listOffsets } as unknown as Admin
+  const admin = { listOffsets, findOffsets: listOffsets } as unknown as Admin
   const [located] = await locate(admin, [{ topic: "t", partition: 0 }], { kind: "time", timestamp: 1000 })
   assert.equal(located!.offset, 5n)
 })
