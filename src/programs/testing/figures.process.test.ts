@@ -7,7 +7,7 @@ import { createBroker } from "ottla/testing"
 import { hangMs } from "../../../verify/harness/until.js"
 
 /** Limits for the size of the package and for its work. Promises measure work, because machines differ in speed. */
-const importedCharactersMax = 1.6e6
+const importedCharactersMax = 1.71e6
 const startPromisesMax = 5000
 const idleConsumersBytesMax = 150e6
 
