@@ -413,7 +413,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
     return bytesLeft
   }
 
-  /** The position returns to a refused record. It is fetched again, so each later call judges it anew. */
+  /** The position returns to a refused record. It is fetched again, so each later call checks it again. */
   #stopIfRefused(position: Position, record: ConsumerRecord): void {
     const refusal = this.refusalOf(record)
     if (refusal === undefined) return

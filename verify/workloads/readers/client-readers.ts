@@ -88,7 +88,7 @@ const kafkajs = (kind: "eachMessage" | "eachBatch"): LiveReader => ({
   },
 })
 
-/** As the guide says, it takes a position first, stores each later one, and begins anew after a PositionError. */
+/** As the guide says, it takes a position first, stores each later one, and starts again after a PositionError. */
 async function startFollower(program: Program): Promise<Running> {
   const [client, followed, { stored }] = [clientOf(program), { topic, key: "k" }, program]
   stored.position ??= await client.position(followed)

@@ -132,7 +132,7 @@ export class Model {
     this.#mayBeOutside = this.traits.hasGroup === true
   }
 
-  /** The reader says that it cannot continue. The program loads its state anew, and starts at the end again. */
+  /** The reader says that it cannot continue. The program reloads its state, and starts at the end again. */
   toldOfLoss(reason: string): void {
     if (!this.hasLost) fail("start", `the reader gives up with "${reason}", but no record was deleted`)
     this.#forgetStart()

@@ -40,7 +40,7 @@ export interface Running {
 export interface LiveReader extends Repertoire, Traits {
   /** The topic to which it writes each record, in place of calling the program. */
   readonly output?: string
-  /** Resolves when the program is told that the reader has started. */
+  /** Resolves when the reader reports that it has started. */
   start(program: Program): Promise<Running>
 }
 

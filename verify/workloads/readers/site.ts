@@ -44,7 +44,7 @@ export class Site {
     await this.#createTopic()
   }
 
-  /** Writers begin anew after each change of the topic, because only readers are under test. */
+  /** Writers get a new client after each change of the topic, because only readers are under test. */
   async #createTopic(): Promise<void> {
     this.#client = this.broker.client({ logger: {} })
     const admin = this.#client.admin()

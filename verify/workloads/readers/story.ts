@@ -37,7 +37,7 @@ const events = {
   wipe: { weight: 1 },
   /** Another group fails on the newest record, and sends its dead letter back. */
   redrive: { weight: 2 },
-  /** Starts a process of the reader, and waits until it is told that it has started. */
+  /** Starts a process of the reader, and waits until the reader reports its start. */
   start: { weight: 8 },
   /** Starts a second process. */
   join: { weight: 2 },

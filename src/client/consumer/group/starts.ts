@@ -41,7 +41,7 @@ export class Starts {
   readonly #added = new AddedPartitions((metadata) => noteIn(metadata)?.firstPartitions)
   /** Partitions that this member has given up without a commit. Each has the offset to continue at, or -1. */
   readonly #givenUp = new Map<string, { readonly life: TopicLife; readonly offset: number }>()
-  /** The partitions that this member has seen with a commit, whoever has them. */
+  /** The partitions that this member has seen with a commit, also those of other members. */
   readonly #committed = new Set<string>()
   #hasReadAll = false
   /** Set while the metadata may be older than the member, and so lack partitions that are older than the group. */
@@ -135,7 +135,7 @@ export class Starts {
   /** A start mark counts only for a member that would start at the end. Errors: those of `GroupOffsets.fetch`. */
   async of(partitions: readonly TopicPartition[], mayGoOn: () => boolean): Promise<StartOfPartition[]> {
     const lives = new Map(partitions.map(({ topic }) => [topic, this.lives.of(topic)]))
-    // Only commits that were known before the request count as lost. Another member may commit while it is on its way.
+    // Only commits that were known before the request count as lost. Another member may commit during the request.
     const hadCommit = partitions.map(({ topic, partition }) => this.#committed.has(partitionKey(topic, partition)))
     const committed = await this.offsets.fetch(partitions, mayGoOn)
     const skipping = committed.filter(({ topic }) => this.#fromOf(topic) !== "earliest")
