@@ -92,7 +92,7 @@ export const shareMutants: readonly Mutant[] = [
   mutant("ignores a strict limit of records", any, "acquisition", "this.demand.isStrict ? wanted", "false ? wanted"),
   mutant("delivers aborted records", "transactions", "acquisition", "if (batch.isAborted ||", "if (false ||"),
   mutant("delivers delayed records at once", "delays", window, "if (notBeforeMs > nowMs)", "if (false)"),
-  mutant("never delivers a delayed record", "delays", window, "if (waiting.dueMs > wallMs)", "if (true)"),
+  mutant("never delivers a delayed record", "delays", "log-order", "if (waiting.dueMs > wallMs)", "if (true)"),
   mutant(
     "does not find delays in compressed batches",
     "delays",

@@ -14,8 +14,7 @@ import { pageOfBatchesMax } from "../coordinator/share/contract.js"
 import type { ErrorCode } from "../../core/protocol/errors.js"
 import type { ShareSettings } from "../requests/share-settings.js"
 import type { DeliveryCounts } from "./delivery-counts.js"
-import { DueTurns } from "./due-turns.js"
-import type { JobOrder } from "./job-order.js"
+import type { DeliveryOrder } from "./delivery-order.js"
 import {
   attemptsOf,
   isFinished,
@@ -30,7 +29,7 @@ import {
 } from "./runs.js"
 import type { StateBatch } from "./state-client.js"
 import { batchOf, endedMs, endedMsOf, joinedDeliveryCount, stored, UnstoredBatches } from "./stored-runs.js"
-import { heldMs, isNew, WaitingRecords } from "./waiting-records.js"
+import { heldMs, WaitingRecords } from "./waiting-records.js"
 
 export const acknowledgeTypes = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const
 
@@ -42,9 +41,6 @@ export const waitingRecordsMax = 10_000_000
  */
 export const deadRecordsMax = 10_000
 const deadPauseMs = 600_000
-/** Waiting records return to the window in steps, so that it stays small. */
-const returnedMax = 8000
-const returnedStep = 2000
 /** Keeps each delivery count below `joinedDeliveryCount`. */
 const uncountedMax = 10_000
 
@@ -74,7 +70,6 @@ export interface StateChanges {
 export class DeliveryWindow {
   readonly runs: Runs
   readonly waiting = new WaitingRecords()
-  readonly #turns = new DueTurns(this.waiting)
   /** Numbers of records in each state. */
   readonly sizes: Record<RunState, number> = {
     unread: 0,
@@ -90,9 +85,7 @@ export class DeliveryWindow {
   onFinished: ((first: Offset, last: Offset) => void) | undefined
   /** Called before a run is accepted or archived. It must not change the window. */
   onFinishing: ((run: Run, isAccepted: boolean) => void) | undefined
-  /** In a queue with priorities, it chooses among the waiting jobs, and no job is available. */
-  order: JobOrder | undefined
-  /** Available and acquired records that have waited. */
+  order: DeliveryOrder
   #returned = 0
   /** All records below it are finished, are `archiving` or were delayed. */
   #plainFrom: Offset
@@ -107,9 +100,11 @@ export class DeliveryWindow {
     startOffset: Offset,
     readonly counts: DeliveryCounts,
     readonly rules: () => WindowRules,
+    firstOrder: (window: DeliveryWindow) => DeliveryOrder,
   ) {
     this.runs = new Runs(startOffset)
     this.#plainFrom = this.#availableFrom = this.#takenStart = startOffset
+    this.order = firstOrder(this)
   }
 
   /** Adds the next stored batches, which are ordered and do not overlap. */
@@ -147,16 +142,25 @@ export class DeliveryWindow {
 
   /** The records that count for the limit of locks. No job and no delayed record holds back the records after it. */
   get inFlight(): number {
-    return this.#isQueue ? this.sizes.acquired : this.runs.end - this.#plainFrom
+    return this.isQueue ? this.sizes.acquired : this.runs.end - this.#plainFrom
   }
 
   /** New records may enter the window. */
   get hasRoom(): boolean {
-    if (this.sizes.archiving >= deadRecordsMax) return false
-    return this.inFlight < this.rules().maxLocks && this.waiting.count < waitingRecordsMax && !this.hasManyChanges
+    return this.mayGrow && this.inFlight < this.rules().maxLocks && !this.hasManyChanges
   }
 
-  get #isQueue(): boolean {
+  /** The records that wait for their time or their letters leave room for more. */
+  get mayGrow(): boolean {
+    return this.sizes.archiving < deadRecordsMax && this.waiting.count < waitingRecordsMax
+  }
+
+  /** Available and acquired records that have waited. */
+  get returned(): number {
+    return this.#returned
+  }
+
+  get isQueue(): boolean {
     return this.rules().queue !== undefined
   }
 
@@ -224,35 +228,36 @@ export class DeliveryWindow {
     const batch = this.waiting.at(offset)
     if (batch === undefined) return
     if (attemptsOf(batch) >= this.rules().deliveryLimit) this.recall(offset)
-    else this.order!.place(batch)
+    else this.order.waits(batch, false)
   }
 
   /** Makes a waiting job available, or gives it up if it has no attempts left. */
   recall(offset: Offset): void {
-    this.order!.take(offset)
-    this.#return([this.waiting.removeAt(offset)!])
+    this.order.recalled(offset)
+    this.takeBack([this.waiting.removeAt(offset)!])
   }
 
-  /** Makes waiting records available whose time has come. Returns the milliseconds until more can be. */
+  /** See `DeliveryOrder.advance`. */
   returnDue(wallMs: number, endOffset: Offset): number {
     this.#wallMs = wallMs
-    if (this.order !== undefined) return this.order.advance(wallMs) - wallMs
-    const { runs, sizes, waiting } = this
-    // New jobs leave room for a step of due ones.
-    const newMax = Math.min(returnedStep, returnedMax - returnedStep - this.#returned)
-    if (sizes.available < returnedStep && newMax > 0 && waiting.firstNewOffset < runs.end)
-      this.#return(waiting.takeNew(newMax))
-    if (waiting.dueMs > wallMs) return waiting.dueMs - wallMs
-    const mayGrow = sizes.archiving < deadRecordsMax && this.waiting.count < waitingRecordsMax
-    // In other groups a record waits only once, and a record that hangs stops the new ones.
-    const due = this.#turns.take(wallMs, returnedMax - this.#returned, {
-      next: Math.min(this.nextOffset(), waiting.firstNewOffset),
-      hasAvailable: this.#isQueue && sizes.available > 0,
-      hasUnread: this.#isQueue && (sizes.unread > 0 || (mayGrow && runs.end < endOffset)),
-    })
-    this.#return(due)
-    // The others wait for their turn, which begins with a change of the window.
-    return waiting.dueMs <= wallMs ? Number.POSITIVE_INFINITY : waiting.dueMs - wallMs
+    return this.order.advance(wallMs, endOffset)
+  }
+
+  /** Makes records available that were removed from `waiting`, or gives them up if they have no attempts left. */
+  takeBack(batches: readonly StateBatch[]): void {
+    const { deliveryLimit } = this.rules()
+    for (const { firstOffset, lastOffset, deliveryCount, uncounted, notBeforeMs } of batches)
+      this.runs.change(firstOffset, lastOffset, (run) => {
+        invariant(run.state === "passed", "a waiting record is in no other state")
+        run.deliveryCount = deliveryCount
+        run.uncounted = uncounted
+        run.wasInterrupted = notBeforeMs === endedMs.interrupted
+        run.unit = { last: lastOffset, size: sizeOf(run) }
+        this.#setWaited(run, notBeforeMs)
+        this.#move(run, "available")
+        if (attemptsOf(run) >= deliveryLimit) this.#exhaust(run)
+      })
+    this.settle()
   }
 
   /** Archives the records that no member has: aborted ones, and offsets without a record. */
@@ -273,7 +278,7 @@ export class DeliveryWindow {
     this.runs.change(first, last, (run) => {
       invariant(run.state === "available", "only an available record can be acquired")
       this.counts.delivered += sizeOf(run)
-      if (isNew(run)) this.#turns.newAcquired(sizeOf(run))
+      this.order.acquiring(run)
       if (run.deliveryCount++ > 0) this.counts.redelivered += sizeOf(run)
       this.#move(run, "acquired")
       run.lock = lock
@@ -317,7 +322,7 @@ export class DeliveryWindow {
   finish(run: Run, outcome: "accepted" | "archived"): void {
     invariant(outcome === "archived" || run.state === "acquired", "only an acquired record can be accepted")
     invariant(run.state !== "passed", "a waiting record must not be stored as finished")
-    const state = run.last < this.#plainFrom || this.#isQueue ? "passed" : outcome
+    const state = run.last < this.#plainFrom || this.isQueue ? "passed" : outcome
     this.onFinishing?.(run, outcome === "accepted")
     this.#close(run, state)
     this.#store(run, stored[state])
@@ -381,8 +386,8 @@ export class DeliveryWindow {
   }
 
   #exhaust(run: Run): void {
-    if (this.#isQueue && this.sizes.dead >= deadRecordsMax) this.#wait(run, Math.ceil(this.#wallMs) + deadPauseMs)
-    else if (this.#isQueue) {
+    if (this.isQueue && this.sizes.dead >= deadRecordsMax) this.#wait(run, Math.ceil(this.#wallMs) + deadPauseMs)
+    else if (this.isQueue) {
       this.#setWaited(run, 0)
       this.#move(run, "dead")
     } else {
@@ -391,7 +396,7 @@ export class DeliveryWindow {
     }
   }
 
-  /** `keepsTurn`: see `JobOrder.place`. */
+  /** `keepsTurn`: see `WindowListener.waits`. */
   #wait(run: Run, notBeforeMs: number, keepsTurn = false): StateBatch {
     const batch = batchOf(run, stored.available, notBeforeMs)
     this.#addWaiting(batch, keepsTurn)
@@ -406,28 +411,12 @@ export class DeliveryWindow {
 
   #addWaiting(batch: StateBatch, keepsTurn = false): void {
     this.waiting.add(batch)
-    this.order?.place(batch, keepsTurn)
+    this.order.waits(batch, keepsTurn)
   }
 
   #finished(first: Offset, last: Offset, isStart: boolean): void {
     this.onFinished?.(first, last)
-    this.order?.forget(first, last, isStart)
-  }
-
-  #return(batches: readonly StateBatch[]): void {
-    const { deliveryLimit } = this.rules()
-    for (const { firstOffset, lastOffset, deliveryCount, uncounted, notBeforeMs } of batches)
-      this.runs.change(firstOffset, lastOffset, (run) => {
-        invariant(run.state === "passed", "a waiting record is in no other state")
-        run.deliveryCount = deliveryCount
-        run.uncounted = uncounted
-        run.wasInterrupted = notBeforeMs === endedMs.interrupted
-        run.unit = { last: lastOffset, size: sizeOf(run) }
-        this.#setWaited(run, notBeforeMs)
-        this.#move(run, "available")
-        if (attemptsOf(run) >= deliveryLimit) this.#exhaust(run)
-      })
-    this.settle()
+    this.order.finished(first, last, isStart)
   }
 
   #setWaited(run: Run, notBeforeMs: number): void {

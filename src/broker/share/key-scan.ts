@@ -35,6 +35,7 @@ export interface ScanHost {
 
 export class KeyScan {
   readonly jobs: UniqueJobs | undefined
+  readonly order: JobOrder | undefined
   /** All records before it are read. */
   offset: Offset
   #running: Promise<void> | undefined
@@ -52,7 +53,7 @@ export class KeyScan {
     private readonly host: ScanHost,
   ) {
     this.jobs = stays && new UniqueJobs(loaded.window, stays, host.keys, host.onCancelled)
-    if (hasPriorities) loaded.window.order = new JobOrder(host.orderedJobs)
+    this.order = hasPriorities ? new JobOrder(host.orderedJobs) : undefined
     this.offset = loaded.window.runs.start
   }
 
@@ -92,8 +93,7 @@ export class KeyScan {
     const most = (what: string) =>
       `the broker keeps at most ${this.host.keys.max()} ${what} (ottla.queue.unique.keys.max)`
     if (this.hasUntracked) return `${most("keys")}, so some jobs may run although they are replaced or cancelled`
-    if (this.loaded.window.order?.hasUnordered)
-      return `${most("priorities")}, so some jobs wait in the order of the log`
+    if (this.order?.hasUnordered) return `${most("priorities")}, so some jobs wait in the order of the log`
     return undefined
   }
 
@@ -110,8 +110,7 @@ export class KeyScan {
   stop(): void {
     this.#isStopped = true
     this.jobs?.stop()
-    this.loaded.window.order?.stop()
-    this.loaded.window.order = undefined
+    this.order?.stop()
   }
 
   async #run(): Promise<void> {
@@ -175,7 +174,7 @@ export class KeyScan {
     const isUnread = offset >= window.runs.end || window.runs.at(offset)!.state === "unread"
     const dueMs = (isUnread && record !== undefined && notBeforeOf(record)) || 0
     const notBeforeMs = isUnread ? (dueMs > wallMs ? dueMs : endedMs.released) : undefined
-    window.order?.note(offset, record, keysMax)
+    this.order?.note(offset, record, keysMax)
     if (!isUnread && this.hasPriorities) window.reorder(offset)
     if (this.jobs !== undefined && record?.key && !isAppendedAgain(record))
       this.jobs.add({ offset, key: record.key, isTombstone: record.value === null, notBeforeMs }, keysMax)

@@ -1,8 +1,9 @@
 /** Applies the unique keys, the priorities, the limit and the pause of a queue to one share partition. */
 import { durationText } from "../../core/base/format.js"
-import type { Offset } from "../../core/base/ids.js"
 import { isRetryTopic } from "../../core/config/letter-topics.js"
 import { hasLimit, limitNeeds, type QueueRules } from "../../core/config/queue-rules.js"
+import type { Allowance } from "./delivery-order.js"
+import type { JobOrder } from "./job-order.js"
 import { KeyScan, type ScanHost } from "./key-scan.js"
 import type { LoadedPartition } from "./loaded-partition.js"
 import { RateLimit } from "./rate-limit.js"
@@ -10,6 +11,8 @@ import { RateLimit } from "./rate-limit.js"
 export interface RulesHost extends Omit<ScanHost, "isAwaited"> {
   suitsLimit(): boolean
   hasWaitingFetch(): boolean
+  /** Replaces the order of the window. Undefined: by the order of the log. */
+  orderBy(jobs: JobOrder | undefined): void
   offerIn(ms: number): void
   /** Why no job can end now. */
   failure(): Error | undefined
@@ -42,11 +45,11 @@ export class RuleKeeper {
     const { unique, hasPriorities = false } = window.rules().rules ?? {}
     const stays = !unique || isRetryTopic(loaded.groupId, loaded.partition.topic) ? undefined : unique
     if (stays !== this.#scan?.jobs?.stays || hasPriorities !== (this.#scan?.hasPriorities ?? false)) {
-      const isAwaited = (): boolean =>
-        host.hasWaitingFetch() && (window.order?.readyUpTo(1) ?? window.sizes.available) > 0 && this.#room() > 0
+      const isAwaited = (): boolean => host.hasWaitingFetch() && window.order.hasReady && this.#room() > 0
       this.#scan?.stop()
       this.#scan =
         stays || hasPriorities ? new KeyScan(loaded, stays, hasPriorities, { ...host, isAwaited }) : undefined
+      host.orderBy(this.#scan?.order)
       host.offerIn(0)
     }
     return this.#scan?.catchUp()
@@ -57,8 +60,7 @@ export class RuleKeeper {
     this.#scan?.jobs?.follow()
   }
 
-  /** How many jobs a fetch may get now, and below which offset. */
-  allowance(): { readonly jobs: number; readonly end: Offset } {
+  allowance(): Allowance {
     void this.catchUp()
     const scan = this.#scan
     return { jobs: scan?.mayDeliver === false ? 0 : this.#room(), end: scan?.offset ?? Number.POSITIVE_INFINITY }
@@ -102,5 +104,6 @@ export class RuleKeeper {
     this.#isStopped = true
     this.#scan?.stop()
     this.#scan = undefined
+    this.host.orderBy(undefined)
   }
 }

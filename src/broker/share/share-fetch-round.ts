@@ -157,7 +157,7 @@ export class ShareFetchRound implements Waiter {
     const maxBytes = Math.ceil(Math.min(this.#maxBytes, keptChunkBytesMax) / wanted.size)
     return [...wanted].flatMap(
       ([target, maxRecords]) =>
-        target.shared!.prepare(maxRecords, maxBytes, this.#minBytes, settings)?.then((errorCode) => {
+        target.shared!.prepare({ maxRecords, maxBytes, minBytes: this.#minBytes }, settings)?.then((errorCode) => {
           if (errorCode === Errors.NONE) this.#unreadable.add(target)
           else if (errorCode !== undefined) target.refusal = { errorCode, errorMessage: null }
           return errorCode === undefined

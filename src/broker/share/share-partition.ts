@@ -14,10 +14,10 @@ import { jobActions, jobOutcomes } from "../../core/protocol/messages/queue-jobs
 import type { Partition } from "../replication/partition.js"
 import type { AdvanceListener } from "../replication/advance-listeners.js"
 import type { ShareSettings, ShareSettingsOf } from "../requests/share-settings.js"
-import { type AcquiredRange, Acquisition, ChunkAcquisition, type Demand } from "./acquisition.js"
-import { Chunk, type ChunkBatch, type SearchedBatch } from "./chunk.js"
+import type { Demand } from "./acquisition.js"
 import type { ChunkReader } from "./chunk-reader.js"
 import type { DeliveryCounts } from "./delivery-counts.js"
+import type { Acquired, OrderHost, Room, Wanted } from "./delivery-order.js"
 import {
   type AcknowledgedRange,
   acknowledgeTypes,
@@ -26,18 +26,19 @@ import {
   type StateChanges,
 } from "./delivery-window.js"
 import { RuleKeeper, type RulesHost } from "./rule-keeper.js"
-import { type Lock, newLock } from "./runs.js"
+import { newLock } from "./runs.js"
 import type { ShareKey, ShareStateClient } from "./state-client.js"
 import { notLeading, refusalOf, StateWriter, type Stored } from "./state-writer.js"
 import { acknowledgeRanges, checkJob, type SettledJob, settleJob } from "./acknowledgements.js"
 import { DeadJobs } from "./dead-jobs.js"
 import { JobCensus } from "./job-census.js"
 import { JobEndings } from "./job-endings.js"
-import { JobReads } from "./job-reads.js"
 import type { LetterWriter } from "./letter-contract.js"
 import type { LoadedPartition } from "./loaded-partition.js"
 import { expireLocks, followSession, type SessionChange } from "./lock-ends.js"
+import { LogOrder } from "./log-order.js"
 import type { OutcomeStore } from "./outcome-contract.js"
+import { PriorityOrder } from "./priority-order.js"
 import type { ShareSession } from "./share-sessions.js"
 import { loadPages } from "./state-loading.js"
 import type { KeyBudget } from "./unique-jobs.js"
@@ -58,32 +59,17 @@ export interface SharePartitionHome {
   onBroken(error: unknown): void
 }
 
-export interface Delivery {
-  readonly ranges: readonly AcquiredRange[]
-  readonly count: number
-  readonly records: Buffer
+export interface Delivery extends Acquired {
   /** The member gets the records only after this. */
   readonly stored: Stored
   /** The lock does not end before this call. */
   startLock(): void
 }
 
-type Acquired = Pick<Delivery, "ranges" | "count" | "records">
-
-/** The bytes that a response has left. Its first batch may exceed them. */
-interface Room {
-  readonly maxBytes: number
-  readonly isFirst: boolean
-}
-
 export interface Waiter {
   wake(): void
 }
 
-/** A read gets at least this much, for the fetches that follow. */
-const readAheadBytes = 128 << 10
-/** So many delayed records in one read are removed from the cache of the log. */
-const uncachedRecordsMin = 100
 /** Locks and delays that end within this time are found in one pass over the window. */
 const expiryStepMs = 10
 /** The wall clock may be set while a record is delayed. */
@@ -100,7 +86,6 @@ export interface Loaded extends LoadedPartition {
   readonly census: JobCensus
   readonly keeper: RuleKeeper
   readonly endings: JobEndings
-  readonly jobReads: JobReads
 }
 
 export class SharePartition implements AdvanceListener {
@@ -116,10 +101,7 @@ export class SharePartition implements AdvanceListener {
   readonly #loading: Promise<void>
   #droppedFor: Refusal | undefined
   readonly #listening: BagEntry<AdvanceListener>
-  #searching: Promise<undefined> | undefined
-  #searched: SearchedBatch | undefined
-  #reading: Promise<ErrorCode | undefined> | undefined
-  #bytesPerRecord = 1024
+  readonly #orderHost: OrderHost
   #timer: Timer | undefined
   #timerMs = Number.POSITIVE_INFINITY
 
@@ -132,6 +114,15 @@ export class SharePartition implements AdvanceListener {
     private readonly onDropped: () => void,
   ) {
     this.leaderEpoch = partition.leaderEpoch
+    this.#orderHost = {
+      env: home.env,
+      partition,
+      chunks: home.chunks,
+      endOffset: (settings) => this.#endOffset(settings),
+      allowance: () => this.#loaded!.keeper.allowance(),
+      plan: () => this.#plan(),
+      onBroken: home.onBroken,
+    }
     // The isolation of a group can change, so `offer` looks at its end whenever the high watermark moves.
     this.#listening = partition.addAdvanceListener(this, "read_uncommitted")
     this.#loading = this.#load().catch(home.onBroken)
@@ -168,7 +159,8 @@ export class SharePartition implements AdvanceListener {
     const start = isNew ? (endOffset ?? (await home.firstOffset(this.partition, settings))) : state.startOffset
     if (typeof start !== "number") return this.drop(start)
     if (this.#droppedFor !== undefined) return
-    const window = new DeliveryWindow(start, this.counts(), () => home.settings(key.groupId))
+    const firstOrder = (window: DeliveryWindow) => new LogOrder(window, this.#orderHost)
+    const window = new DeliveryWindow(start, this.counts(), () => home.settings(key.groupId), firstOrder)
     const refusal = await loadPages(window, state, readFrom, home.env.clock)
     if (refusal !== undefined || this.#droppedFor !== undefined) return this.drop(refusal)
     this.#warnIfAhead(window.runs.end)
@@ -208,6 +200,10 @@ export class SharePartition implements AdvanceListener {
       onBroken: home.onBroken,
       suitsLimit: () => home.suitsLimit(key.groupId, partition.topic),
       hasWaitingFetch: () => this.waiters.size + this.resting.size > 0,
+      orderBy: (jobs) => {
+        window.order.stop()
+        window.order = jobs ? new PriorityOrder(loaded, this.#orderHost, jobs) : new LogOrder(window, this.#orderHost)
+      },
       offerIn: (ms) => {
         home.env.timers.expectWork?.(ms)
         this.#expireIn(ms)
@@ -222,8 +218,7 @@ export class SharePartition implements AdvanceListener {
       nameAt: (offset) => keeper.scan?.jobs?.nameAt(offset),
     })
     window.onFinishing = (run, isAccepted) => endings.finished(run, isAccepted)
-    const [census, jobReads] = [new JobCensus(loaded), new JobReads(loaded, home.chunks)]
-    return { ...loaded, stateEpoch, dead, archiving, census, keeper, endings, jobReads }
+    return { ...loaded, stateEpoch, dead, archiving, census: new JobCensus(loaded), keeper, endings }
   }
 
   /** The stored state cannot show whether the log has lost its end, or the group was reset to a later offset. */
@@ -245,9 +240,8 @@ export class SharePartition implements AdvanceListener {
     this.#loaded?.archiving.stop()
     this.#loaded?.keeper.stop()
     this.#loaded?.endings.stop()
-    this.#loaded?.jobReads.clear()
+    this.#loaded?.window.order.stop()
     this.#timer?.cancel()
-    this.home.chunks.forget(this)
     this.partition.removeAdvanceListener(this.#listening, "read_uncommitted")
     this.onDropped()
     for (const entry of this.resting) entry.wake()
@@ -307,102 +301,24 @@ export class SharePartition implements AdvanceListener {
     this.waiters.values().next().value?.wake()
   }
 
-  /** The number of offsets from the next one that may be acquired to the end of the log or limit. 0: there is none. */
+  /** See `DeliveryOrder`, also for the next three methods. */
   unseen(settings: ShareSettings): number {
-    const window = this.window
-    if (window === undefined || this.#droppedFor !== undefined) return 0
+    const loaded = this.#loaded
+    if (loaded === undefined || this.#droppedFor !== undefined) return 0
     this.#followLogStart()
-    if (settings.rules?.hasPriorities || window.order !== undefined) {
-      // This call follows a change of the setting.
-      const { jobs } = this.#loaded!.keeper.allowance()
-      if (window.order !== undefined) return jobs > 0 ? window.order.readyUpTo(jobs) : 0
-    }
-    const next = window.nextOffset()
-    if (next === window.runs.end && !window.hasRoom) return 0
-    const count = Math.max(0, this.#endOffset(settings) - next)
-    if (settings.rules === undefined || count === 0) return count
-    const { jobs, end } = this.#loaded!.keeper.allowance()
-    return Math.max(0, Math.min(count, jobs, end - next))
+    // A change of the settings replaces the order.
+    void loaded.keeper.catchUp()
+    return loaded.window.order.unseen(settings)
   }
 
-  #endOffset({ isolation }: ShareSettings): Offset {
-    return isolation === "read_committed" ? this.partition.lastStableOffset : this.partition.highWatermark
+  prepare(wanted: Wanted, settings: ShareSettings): Promise<ErrorCode | undefined> | undefined {
+    return this.window!.order.prepare(wanted, settings)
   }
 
-  /** The kept chunk, if it has the next record. */
-  #chunk({ isolation }: ShareSettings): Chunk | undefined {
-    const chunk = this.home.chunks.kept(this)
-    const fits =
-      chunk?.has(this.window!.nextOffset()) && (isolation === "read_committed") === (chunk.aborted !== undefined)
-    return fits ? chunk : undefined
-  }
-
-  /**
-   * For a partition with unseen records: reads them, unless enough of them are in memory. A read that gets no records
-   * resolves with a code.
-   */
-  prepare(
-    maxRecords: number,
-    maxBytes: number,
-    minBytes: number,
-    settings: ShareSettings,
-  ): Promise<ErrorCode | undefined> | undefined {
-    if (this.#searching !== undefined) return this.#searching
-    const { window, jobReads } = this.#loaded!
-    const unseen = this.unseen(settings)
-    const { order } = window
-    if (order !== undefined) {
-      const offsets = order.upcoming(Math.min(maxRecords, unseen))
-      if (offsets.every((offset) => jobReads.has(offset))) return undefined
-      return this.#readOnce(() => jobReads.read(offsets, order.turns))
-    }
-    const next = window.nextOffset()
-    const chunk = this.#chunk(settings)
-    const isEnough = (chunk: Chunk): boolean =>
-      chunk.last - next + 1 >= unseen ||
-      chunk.bytesFrom(next) >= maxBytes ||
-      (chunk.last - next + 1 >= maxRecords && chunk.bytesFrom(next) >= minBytes)
-    if (chunk !== undefined && isEnough(chunk)) return undefined
-    const expectedBytes = Math.min(maxRecords, settings.maxLocks) * this.#bytesPerRecord + readAheadBytes
-    const bytes = Math.max(readAheadBytes, Math.min(maxBytes, expectedBytes + minBytes))
-    return this.#readOnce(() => this.#read(next, bytes, settings))
-  }
-
-  #readOnce(read: () => Promise<ErrorCode | undefined>): Promise<ErrorCode | undefined> {
-    this.#reading ??= read().finally(() => {
-      this.#reading = undefined
-      if (this.#droppedFor !== undefined) this.#loaded!.jobReads.clear()
-    })
-    return this.#reading
-  }
-
-  async #search(chunk: Chunk, batch: ChunkBatch): Promise<undefined> {
-    this.#searched = await this.home.chunks.search(chunk, batch).catch((error) => void this.home.onBroken(error))
-    this.#searching = undefined
-  }
-
-  async #read(offset: Offset, bytes: number, { isolation }: ShareSettings): Promise<ErrorCode | undefined> {
-    const chunk = await this.home.chunks.read(this.partition, offset, bytes, isolation)
-    if (!(chunk instanceof Chunk)) return chunk
-    this.#bytesPerRecord = Math.ceil(chunk.bytes.length / (chunk.last - chunk.batches[0]!.first + 1))
-    if (this.#droppedFor === undefined) this.home.chunks.keep(this, chunk)
-    return undefined
-  }
-
-  /** The bytes in memory from the next record on. Infinite: the log has more. */
   preparedBytes(settings: ShareSettings): number {
-    const unseen = this.unseen(settings)
-    if (unseen > 0 && this.window!.order !== undefined) return Number.POSITIVE_INFINITY
-    const chunk = unseen === 0 ? undefined : this.#chunk(settings)
-    if (chunk === undefined) return 0
-    const next = this.window!.nextOffset()
-    return chunk.last - next + 1 < unseen ? Number.POSITIVE_INFINITY : chunk.bytesFrom(next)
+    return this.unseen(settings) === 0 ? 0 : this.window!.order.preparedBytes(settings)
   }
 
-  /**
-   * Acquires prepared records. The result has no ranges if all of them were skipped. Undefined: the next record is not
-   * in memory, or its batch is larger than `maxBytes` and `isFirst` is false.
-   */
   acquire(session: ShareSession, demand: Demand, room: Room, settings: ShareSettings): Delivery | undefined {
     if (this.unseen(settings) === 0) return undefined
     const { window, writer, keeper } = this.#loaded!
@@ -412,10 +328,7 @@ export class SharePartition implements AdvanceListener {
     const limited = allowed
       ? { ...demand, isStrict: true, maxRecords: Math.min(demand.maxRecords, allowed.jobs) }
       : demand
-    const acquired =
-      window.order === undefined
-        ? this.#acquireNext(limited, room, settings, lock, allowed?.end ?? Number.POSITIVE_INFINITY)
-        : this.#acquireChosen(limited, room, settings, lock)
+    const acquired = window.order.acquire(limited, room, settings, lock)
     if (acquired === undefined) return undefined
     const { ranges, count, records } = acquired
     const sent = settings.rules && keeper.acquired(count, settings.rules)
@@ -429,62 +342,8 @@ export class SharePartition implements AdvanceListener {
     return { ranges, count, records, stored, startLock }
   }
 
-  /** In the order of the log, and below `end`. */
-  #acquireNext(
-    demand: Demand,
-    { maxBytes, isFirst }: Room,
-    settings: ShareSettings,
-    lock: Lock,
-    end: Offset,
-  ): Acquired | undefined {
-    const chunk = this.#chunk(settings)
-    if (chunk === undefined) return undefined
-    const window = this.window!
-    const next = window.nextOffset()
-    if (!isFirst && chunk.slice(next, next).length > maxBytes) return undefined
-    const waitingBefore = window.waiting.count
-    const wallMs = this.home.env.clock.wallMs()
-    const acquisition = new ChunkAcquisition(window, chunk, demand, settings, lock, wallMs, this.#searched)
-    const { ranges, count, unsearched } = acquisition.run(Math.min(chunk.lastWithin(next, maxBytes), end - 1))
-    if (unsearched !== undefined) this.#searching ??= this.#search(chunk, unsearched)
-    if (this.#searched !== undefined && window.nextOffset() > this.#searched.last) this.#searched = undefined
-    const records =
-      count === 0 || lock.keepMs > 0
-        ? chunk.only(ranges)
-        : chunk.slice(ranges[0]!.firstOffset, ranges.at(-1)!.lastOffset)
-    if (window.waiting.count - waitingBefore >= uncachedRecordsMin)
-      this.partition.log.uncacheBefore(window.nextOffset())
-    this.#plan()
-    if (window.nextOffset() > chunk.last) this.home.chunks.forget(this)
-    else this.home.chunks.keep(this, chunk)
-    return { ranges, count, records }
-  }
-
-  /** In the order of priorities and tenants. */
-  #acquireChosen(
-    demand: Demand,
-    { maxBytes, isFirst }: Room,
-    settings: ShareSettings,
-    lock: Lock,
-  ): Acquired | undefined {
-    const { window, jobReads } = this.#loaded!
-    const order = window.order!
-    const acquisition = new Acquisition(window, demand, settings, lock)
-    const batches = new Map<Offset, Buffer>()
-    let bytes = 0
-    for (const offset of order.upcoming(demand.maxRecords)) {
-      const batch = jobReads.batchOf(offset)
-      bytes += batch?.length ?? 0
-      if (batch === undefined || (bytes > maxBytes && !(isFirst && batches.size === 0))) break
-      batches.set(offset, batch)
-      if (!acquisition.takeWaiting(offset)) break
-    }
-    if (batches.size === 0) return undefined
-    this.#plan()
-    if (order.readyUpTo(1) === 0) jobReads.clear()
-    const ranges = acquisition.ranges.sort((a, b) => a.firstOffset - b.firstOffset)
-    const records = Buffer.concat(ranges.map(({ firstOffset }) => batches.get(firstOffset)!))
-    return { ranges, count: acquisition.count, records }
+  #endOffset({ isolation }: ShareSettings): Offset {
+    return isolation === "read_committed" ? this.partition.lastStableOffset : this.partition.highWatermark
   }
 
   acknowledge(session: ShareSession, ranges: readonly AcknowledgedRange[], settings: ShareSettings): Refusal | Stored {

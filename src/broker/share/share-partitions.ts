@@ -141,7 +141,7 @@ export class SharePartitions {
       const scanned = keeper.catchUp()
       if (scanned !== undefined) await within(timers, Math.max(0, deadlineMs - clock.monotonicMs()), scanned)
       const counts = await census.count(deadlineMs, dead.failure ?? archiving.failure)
-      return { ...counts, ...window.order?.readyJobs(listedRanksMax), obstacle: keeper.obstacle ?? counts.obstacle }
+      return { ...counts, ...window.order.readyJobs(listedRanksMax), obstacle: keeper.obstacle ?? counts.obstacle }
     })
   }
 
