@@ -1,7 +1,7 @@
 /**
  * Builds and reads the records of a results topic.
  *
- * The key is `TOPIC/KEY`, and the value the result or the error. The header `ottla-outcome` is `1 ENDING TOPIC_ID
+ * The key is `TOPIC/KEY`, and the value the result, or why there is none. The header `ottla-outcome` is `1 ENDING TOPIC_ID
  * PARTITION OFFSET JOB_EPOCH REDRIVEN EPOCH`: a version, and the fields of `Outcome`.
  */
 import { batchHeaderBytes } from "../../core/protocol/batch-header.js"
@@ -38,14 +38,27 @@ function recordOf(outcome: Outcome): { record: RecordInput; bytes: number } {
   return { record, bytes: recordExtraBytes + key.length + facts.length + (outcome.value?.length ?? 0) }
 }
 
-/** A job whose value exceeds `bytesMax` has failed. */
-export function* outcomeBatches(outcomes: readonly Outcome[], bytesMax: number, timestamp: number): Generator<Buffer> {
-  const tooLarge = Buffer.from("the result or the error of the job exceeds max.message.bytes of the results topic")
+function withoutValue(outcome: Outcome): Outcome {
+  const ending = outcome.ending === "done" ? "unreported" : outcome.ending
+  const what = ending === "failed" ? "error" : "result"
+  return { ...outcome, ending, value: Buffer.from(`the ${what} exceeds max.message.bytes of the results topic`) }
+}
+
+/** An outcome that exceeds `bytesMax` gets this cause in place of its value, and is passed to `onTooLarge`. */
+export function* outcomeBatches(
+  outcomes: readonly Outcome[],
+  bytesMax: number,
+  timestamp: number,
+  onTooLarge: (outcome: Outcome) => void,
+): Generator<Buffer> {
   let records: RecordInput[] = []
   let bytes = batchHeaderBytes
   for (const outcome of outcomes) {
     let next = recordOf(outcome)
-    if (batchHeaderBytes + next.bytes > bytesMax) next = recordOf({ ...outcome, ending: "failed", value: tooLarge })
+    if (batchHeaderBytes + next.bytes > bytesMax) {
+      onTooLarge(outcome)
+      next = recordOf(withoutValue(outcome))
+    }
     if (records.length > 0 && bytes + next.bytes > bytesMax) {
       yield buildBatch({ records, timestamp })
       records = []

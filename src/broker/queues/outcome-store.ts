@@ -42,7 +42,11 @@ export class RoutingOutcomeStore implements OutcomeStore {
     if (!this.#isOwn(groupId, topic)) return new Error(foreignResultsText(groupId))
     const { maxMessageBytes, segmentBytes } = services.configs.logConfig(topic)
     const nowMs = Math.floor(services.env.clock.wallMs())
-    for (const batch of outcomeBatches(outcomes, Math.min(maxMessageBytes, segmentBytes), nowMs)) {
+    const warn = ({ offset }: Outcome): void => {
+      const line = "the result or the error of a job is too large for the results topic, and is left out"
+      services.env.log.log("warn", line, { groupId, topic: source.topic, partition: source.partition, offset })
+    }
+    for (const batch of outcomeBatches(outcomes, Math.min(maxMessageBytes, segmentBytes), nowMs, warn)) {
       const result = await sendBatch(services, this.peers, leader, { ...author, topic, partition: 0, batch })
       if (result.errorCode !== Errors.NONE) return errorOf(`${topic} has refused them from ${author.principal}`, result)
     }

@@ -13,7 +13,9 @@ import { backoffMs, pause } from "../../core/env/waiting.js"
 import type { Condition } from "../../core/observe/conditions.js"
 import { errorByCode, Errors } from "../../core/protocol/errors.js"
 import { headerOf, isForOtherGroup, redrivenOf } from "../../core/protocol/job-headers.js"
+import { jobActions } from "../../core/protocol/messages/queue-jobs.js"
 import type { RecordView } from "../../core/protocol/record-batch.js"
+import type { SettledJob } from "./acknowledgements.js"
 import { Chunk } from "./chunk.js"
 import { reasonOf } from "./dead-jobs.js"
 import type { LoadedPartition } from "./loaded-partition.js"
@@ -73,8 +75,11 @@ export class JobEndings {
   }
 
   /** For a job whose lock its worker has. Resolves with false if the outcome is not stored. Undefined: none is kept. */
-  storeReport(offset: Offset, isAccepted: boolean, value: Uint8Array | null): Promise<boolean> | undefined {
-    return this.#isOn ? this.#queue(offset, isAccepted ? "done" : "failed", value && Buffer.from(value)) : undefined
+  storeReport({ offset, action, isReported, report }: SettledJob): Promise<boolean> | undefined {
+    if (!this.#isOn || (!isReported && report === null)) return undefined
+    const value = report && Buffer.from(report)
+    if (action === jobActions.accept) return this.#queue(offset, isReported ? "done" : "unreported", value)
+    return action === jobActions.reject ? this.#queue(offset, "failed", value) : undefined
   }
 
   /** The job is about to end as its stored report says. */

@@ -3,7 +3,7 @@ import type { LeaderEpoch, Offset } from "../../core/base/ids.js"
 import type { Partition } from "../replication/partition.js"
 import type { Refusal } from "./delivery-window.js"
 
-/** `unreported`: it is done, but its worker reports no results. */
+/** `unreported`: it is done, but has no result. */
 export const endings = ["done", "unreported", "failed", "cancelled"] as const
 
 /** Of two outcomes with the same source, that of the later job counts. See `isEarlier` in `outcome-index.ts`. */
@@ -23,7 +23,7 @@ export interface OutcomeFacts {
 export interface Outcome extends OutcomeFacts {
   /** See `outcomeKey`. */
   readonly key: string
-  /** The result, or the error as text. */
+  /** The result. For the other endings it can have the cause as text. */
   readonly value: Uint8Array | null
 }
 

@@ -10,7 +10,7 @@ import type { LeaderEpoch, Offset } from "../../core/base/ids.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import type { Condition } from "../../core/observe/conditions.js"
 import { type ErrorCode, Errors } from "../../core/protocol/errors.js"
-import { jobActions, jobOutcomes } from "../../core/protocol/messages/queue-jobs.js"
+import { jobOutcomes } from "../../core/protocol/messages/queue-jobs.js"
 import type { Partition } from "../replication/partition.js"
 import type { AdvanceListener } from "../replication/advance-listeners.js"
 import type { ShareSettings, ShareSettingsOf } from "../requests/share-settings.js"
@@ -369,10 +369,7 @@ export class SharePartition implements AdvanceListener {
     const { window, endings } = loaded
     const reports = new Map<SettledJob, Promise<boolean>>()
     for (const job of jobs) {
-      const isAccepted = job.action === jobActions.accept
-      if (!job.isReported || !(isAccepted || job.action === jobActions.reject)) continue
-      const stored =
-        checkJob(window, job) === jobOutcomes.done && endings.storeReport(job.offset, isAccepted, job.report)
+      const stored = checkJob(window, job) === jobOutcomes.done && endings.storeReport(job)
       if (stored) reports.set(job, stored)
     }
     if (reports.size > 0) await Promise.all(new Set(reports.values()))

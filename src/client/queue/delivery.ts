@@ -6,7 +6,7 @@ import { ClientError, ConfigError } from "../errors.js"
 import { Ack, type AckListener, type Lock, LockLostError } from "./lock.js"
 import { holdMsMax, type LockKeeper } from "./lock-keeper.js"
 import { acceptOptionNames, type AcceptOptions, releaseOptionNames, type ReleaseOptions } from "./options.js"
-import type { ResultCodec } from "./result-codec.js"
+import type { ResultReports } from "./result-reports.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 /**
@@ -29,7 +29,7 @@ export interface Delivery<Result = unknown> {
   readonly lockedUntil: number
   /** Aborts with a LockLostError when the lock is lost. */
   readonly signal: AbortSignal
-  /** The record is processed. A `result` that cannot be stored rejects with a CodecError, and the lock stays. */
+  /** The record is processed. If its `result` cannot be stored, that is logged, and its waiters get the cause. */
   accept(options?: AcceptOptions<Result>): Promise<void>
   /**
    * The record is to be delivered again. Ottla's broker stores a `delay`. With Apache Kafka the member keeps the lock
@@ -51,7 +51,7 @@ export class LockedRecord implements Delivery {
     private readonly member: {
       readonly env: Env
       readonly keeper: LockKeeper
-      readonly results?: ResultCodec | undefined
+      readonly results?: ResultReports | undefined
     },
     readonly lock: Lock,
     readonly record: ConsumerRecord,
@@ -110,8 +110,12 @@ export class LockedRecord implements Delivery {
     const { results } = this.member
     if (results === undefined && options.result !== undefined)
       throw new ConfigError("result: the queue needs the option results")
-    const report = results && (await results.encode(options.result, this.record))
-    if (!this.#isDecided) this.lock.report = report
+    if (results !== undefined && !this.#isDecided) {
+      // The codec may wait for the schema registry.
+      this.lock.isKept = true
+      const report = await results.of(options.result, this.record)
+      if (!this.#isDecided) this.lock.report = report
+    }
     return this.#acknowledge(Ack.accept)
   }
 

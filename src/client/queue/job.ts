@@ -33,7 +33,7 @@ export class JobError extends ClientError {
   constructor(
     code: string,
     message: string,
-    /** The text of the job's last error, if it has failed. */
+    /** The text of the job's last error, or why its result cannot be stored. */
     readonly reason?: string,
   ) {
     super(code, message, false)
@@ -45,7 +45,7 @@ export interface JobStatus {
   readonly state: JobState
   /** The stored result of a job that is done. Undefined: its worker has reported none. */
   readonly result?: Buffer | null
-  /** Of a failed job. */
+  /** Why the job has failed, or why its result cannot be stored. */
   readonly error?: string
   /** Why a job may be unknown. */
   readonly cause?: string
@@ -92,6 +92,8 @@ export class Job<Result = unknown> {
     if (result !== undefined) return (await this.#codec.decode(result)) as Result
     if (state === "failed") throw new JobError("JOB_FAILED", `${this.#name} has failed: ${error}`, error)
     if (state === "cancelled") throw new JobError("JOB_CANCELLED", `${this.#name} was cancelled`)
+    if (state === "done" && error !== undefined)
+      throw new JobError("NO_RESULT", `${this.#name} is done, but its result cannot be stored: ${error}`, error)
     if (state === "done")
       throw new JobError(
         "NO_RESULT",
@@ -177,6 +179,7 @@ export class Job<Result = unknown> {
     }
     if (state === "done") return { state, result: value }
     if (state === "failed") return { state, error: value?.toString() ?? "" }
+    if (state === "unreported" && value !== null) return { state: "done", error: value.toString() }
     if (state === "unknown" && obstacle !== null) return { state, cause: obstacle }
     return { state: state === "unreported" ? "done" : state }
   }

@@ -14,6 +14,9 @@ import type { SharePartition } from "./share-partition.js"
 export const Ack = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4, giveBack: 5 } as const
 export type Ack = (typeof Ack)[keyof typeof Ack]
 
+/** In a queue with results: the result of an accepted job, or the error of a rejected one. A text: why it has no result. */
+export type Report = Uint8Array | null | string
+
 /** Called without an error when the broker has confirmed. */
 export type AckListener = (error: ClientError | undefined) => void
 
@@ -48,8 +51,7 @@ export class Lock {
   carrier: LockCarrier
   /** The delay of a release, which the broker of a queue stores. */
   delayMs = 0
-  /** In a queue with results: the result for an acceptance, or the error for a rejection. */
-  report: Uint8Array | null | undefined
+  report: Report | undefined
   /** See `JobOrder.mayLinger`. */
   mayLinger = false
   /** The attempt before this delivery has ended without a result. Only the broker of a queue reports it. */

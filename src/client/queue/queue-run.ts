@@ -34,7 +34,7 @@ import type { QueueDefiner } from "./define-queue.js"
 import type { LockedRecord } from "./delivery.js"
 import { FetchAhead } from "./fetch-ahead.js"
 import { ensureDeadLetterTopic } from "../admin/letter-topic.js"
-import { Ack, type Lock, type LockLostError } from "./lock.js"
+import { Ack, type Lock, type LockLostError, type Report } from "./lock.js"
 import { type CheckedQueueConfig, type JobHandler, queueRunOptionNames, type QueueRunOptions } from "./options.js"
 import { readsCommitted } from "./new-queue.js"
 import { patiently } from "../admin/patiently.js"
@@ -227,7 +227,8 @@ export class QueueRun implements Taker {
     }
     for (const job of this.#jobs.all) {
       job.isAbandoned = true
-      job.delivery.abandon("the run has ended before the handler (stopTimeout)")
+      if (job.returned === undefined) job.delivery.abandon("the run has ended before the handler (stopTimeout)")
+      else this.#accept(job, member.results!.refused(job.record, "its worker has stopped before the codec has ended"))
     }
     await this.#failures.close()
     await within(
@@ -271,11 +272,10 @@ export class QueueRun implements Taker {
 
   #handlerFor(job: Job): JobHandler<unknown> {
     const { handler, parts } = this
-    const { results } = parts.config
-    if (results === undefined) return handler
+    if (parts.member.results === undefined) return handler
     return async (record, context) => {
       const result = await handler(record, context)
-      if (!job.isRepeat) job.report = await results.encode(result, job.first.record)
+      if (!job.isRepeat) job.returned = { result }
     }
   }
 
@@ -316,9 +316,15 @@ export class QueueRun implements Taker {
 
   #succeeded(job: Job): void {
     if (job.laterMs !== undefined) return void this.#giveBack(job, job.laterMs)
-    const { lock } = job.delivery
-    lock.mayLinger = job.report !== undefined && this.#ahead.areJobsQuick && this.parts.member.hasBacklog
-    this.#jobs.finish(job, { ack: Ack.accept, report: job.report })
+    const report = job.returned && this.parts.member.results!.of(job.returned.result, job.record, this.#stopping.signal)
+    if (!(report instanceof Promise)) return void this.#accept(job, report)
+    // The codec is code of the program too, but `timeout` is over with the handler.
+    void this.handlers.call(async () => this.#accept(job, await report), undefined)
+  }
+
+  #accept(job: Job, report: Report | undefined): void {
+    job.delivery.lock.mayLinger = report !== undefined && this.#ahead.areJobsQuick && this.parts.member.hasBacklog
+    this.#jobs.finish(job, { ack: Ack.accept, report })
     this.#free(job)
   }
 

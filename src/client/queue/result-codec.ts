@@ -1,11 +1,23 @@
 /** Converts the results of jobs with the codec of the option `results`. */
 import { inspect } from "node:util"
 import { resultBytesMax, resultsTopicOf } from "../../core/config/results-topics.js"
-import type { ConsumerRecord } from "../record.js"
 import { CodecError, ConfigError } from "../errors.js"
 import { thrownText } from "../thrown-text.js"
 import { type Codec, json, type TopicCodec } from "../typed/codecs.js"
 import { inTopic, isNotAboutRecord } from "../typed/topic.js"
+
+/** Undefined: it is not too large. */
+export const problemOfSize = ({ length }: Uint8Array): string | undefined =>
+  length > resultBytesMax
+    ? `the result has ${length} bytes, and may have ${resultBytesMax}. Store it elsewhere, and report its place`
+    : undefined
+
+function checked(coded: unknown): Uint8Array {
+  const bytes = Buffer.from(coded as Uint8Array)
+  const problem = problemOfSize(bytes)
+  if (problem !== undefined) throw problem
+  return bytes
+}
 
 export class ResultCodec {
   readonly #codec: TopicCodec<unknown, unknown>
@@ -19,17 +31,11 @@ export class ResultCodec {
     this.#codec = inTopic(codec, { topic: resultsTopicOf(group), part: "value" })
   }
 
-  /** Errors: CodecError with the record of the job, which is not tried again; SchemaRegistryError. */
-  async encode(result: unknown, job: ConsumerRecord): Promise<Uint8Array | null> {
+  /** Returns no promise if the codec returns none. Throws or rejects with the error of the codec, or with a text. */
+  encode(result: unknown): Uint8Array | null | Promise<Uint8Array> {
     if (result === undefined || result === null) return null
-    try {
-      const bytes = Buffer.from((await this.#codec.encode(result, undefined)) as Uint8Array)
-      if (bytes.length <= resultBytesMax) return bytes
-      throw `it has ${bytes.length} bytes, and may have ${resultBytesMax}. Store it elsewhere, and return its place`
-    } catch (error) {
-      if (isNotAboutRecord(error)) throw error
-      throw new CodecError(`the result of the job cannot be stored: ${thrownText(error)}`, error, job)
-    }
+    const coded = this.#codec.encode(result, undefined)
+    return coded instanceof Promise ? coded.then(checked) : checked(coded)
   }
 
   /** Errors: CodecError; SchemaRegistryError. */

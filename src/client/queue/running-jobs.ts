@@ -27,8 +27,8 @@ export class Job extends Call {
   watched: LockedRecord | undefined
   /** The delay that the handler has given to `later`. */
   laterMs: number | undefined
-  /** The encoded result of its handler, if the worker reports one. */
-  report: Lock["report"]
+  /** Set when its handler has returned, if the worker reports the result. */
+  returned: { readonly result: unknown } | undefined
   /** The run has ended before the job. */
   isAbandoned = false
   readonly key: string

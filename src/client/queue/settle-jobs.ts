@@ -15,6 +15,7 @@ import { inBackground } from "../background.js"
 import type { Cluster, Lane } from "../cluster/cluster.js"
 import { denialOf } from "../connections/denial.js"
 import { BrokerError, type ClientError, ClosedError, ConnectionError, TimeoutError } from "../errors.js"
+import type { Report } from "./lock.js"
 
 export type JobAction = keyof typeof jobActions
 export type JobOutcome = keyof typeof jobOutcomes
@@ -33,8 +34,8 @@ export interface JobOrder {
   readonly action: JobAction
   /** Only for `release` and `giveBack`. */
   readonly delayMs?: number
-  /** In a queue with results: the result for `accept`, which may be null, or the error for `reject`. */
-  readonly report?: Uint8Array | null | undefined
+  /** Only for `accept` and `reject`. */
+  readonly report?: Report | undefined
   /** Many more will follow at once, so it can wait for them. */
   readonly mayLinger?: boolean
 }
@@ -173,13 +174,14 @@ export class JobSettler {
       topicId: part[0]!.order.topicId,
       partition: part[0]!.order.partition,
       jobs: part.map(({ order: { offset, deliveryCount, action, delayMs = 0, report } }) => {
+        const isCause = typeof report === "string"
         return {
           offset,
           deliveryCount,
           action: jobActions[action],
           delayMs: Math.ceil(delayMs),
-          isReported: report !== undefined,
-          report: report ?? null,
+          isReported: report !== undefined && !isCause,
+          report: isCause ? Buffer.from(report) : (report ?? null),
         }
       }),
     }))

@@ -23,6 +23,7 @@ import { Ack, type Lock } from "./lock.js"
 import { holdMsMax, type KeeperHost, LockKeeper } from "./lock-keeper.js"
 import { newMemberId } from "./member-ids.js"
 import type { ResultCodec } from "./result-codec.js"
+import { ResultReports } from "./result-reports.js"
 import { jobOf } from "./retry-topics.js"
 import { Routes } from "./routes.js"
 import { ShareMembership } from "./share-membership.js"
@@ -95,7 +96,7 @@ export class ShareMember implements SessionHost, KeeperHost {
   hasPriorities = false
   /** Called once, for the first record with a priority or a tenant. */
   onPriority: (() => unknown) | undefined
-  readonly results: ResultCodec | undefined
+  readonly results: ResultReports | undefined
   readonly #membership: ShareMembership
   /** Records that have no taker yet. Their locks are kept. */
   #ready: LockedRecord[] = []
@@ -119,7 +120,7 @@ export class ShareMember implements SessionHost, KeeperHost {
     this.group = options.group
     this.maxBytes = options.maxBytes
     this.waits = options.waits
-    this.results = options.results
+    this.results = options.results && new ResultReports(env, options.group, options.results)
     this.#membership = new ShareMembership(env, cluster, options, this.memberId, this.retryTopics, {
       assigned: this.moved,
       failed: (error, isFinal) => (isFinal ? this.refuse(error) : this.failed(error)),

@@ -42,7 +42,7 @@ test("a job goes through its states, and its result outlasts the leader", async 
   assert.deepEqual([await early, await t.result("a")], [{ pages: 3 }, { pages: 3 }])
 })
 
-test("what a handler returns is the result, what it throws the reason, and a result that cannot be stored fails", async () => {
+test("what a handler returns is the result, what it throws the reason, and a refused result the cause", async () => {
   await using t = await site()
   const calls: string[] = []
   const results: Record<string, unknown> = { a: [1n << 60n], b: undefined, d: new Map(), e: "x".repeat(1_000_001) }
@@ -53,8 +53,8 @@ test("what a handler returns is the result, what it throws the reason, and a res
   await t.send("a1 b1 c1 d1 e1")
   const [a, b, c, d, e] = await t.during(Promise.all([..."abcde"].map(t.waiter)), "1m")
   assert.deepEqual([a, b, c], [[1n << 60n], null, "JOB_FAILED RangeError: no good"])
-  assert.match(`${d}`, /^JOB_FAILED .*cannot be stored.*Map/)
-  assert.match(`${e}`, /^JOB_FAILED .*may have 1000000/)
+  assert.match(`${d}`, /^NO_RESULT .*Map/)
+  assert.match(`${e}`, /^NO_RESULT .*may have 1000000/)
   assert.equal(calls.sort().join(""), "abccccde")
 })
 

@@ -34,7 +34,8 @@ export const settleJobs = api({
         action: int8(),
         // for release and giveBack
         delayMs: int64({ default: 0 }),
-        // for accept and reject in a queue with results: `report` is the result, if there is one, or the error
+        // for accept and reject in a queue with results: `report` is the result, if there is one, or the error.
+        // For accept without `isReported`, it can say why the result cannot be stored.
         isReported: bool({ taggedVersions: "0+", tag: 0, default: false }),
         report: bytes({ taggedVersions: "0+", tag: 1, nullableVersions: "0+", default: null }),
       }),
@@ -106,7 +107,7 @@ export const describeJobs = api({
 })
 
 /**
- * `unreported`: it is done, but its worker reports no results. `forgotten`: the broker may lack the key, because it is
+ * `unreported`: it is done, but has no result. `forgotten`: the broker may lack the key, because it is
  * beyond a budget. `again`: the question must be repeated.
  */
 export const jobStates = {
@@ -153,7 +154,7 @@ export const findJobs = api({
       logEnd: int64({ default: -1 }),
       // why a question may have to be repeated for long
       obstacle: string({ nullableVersions: "0+", default: null }),
-      // offset: of the newest job of the key, or -1 if that is not known yet; value: the result or the error
+      // offset: of the newest job of the key, or -1 if that is not known yet; value: the result, or why there is none
       jobs: array({ state: int8(), offset: int64(), value: bytes({ nullableVersions: "0+", default: null }) }),
     }),
   },

@@ -53,8 +53,9 @@ export const job = (io: Io, { topic, key, wait, output, ...flags }: JobFlags, gr
     else if (!wait) printLines(io, [state])
     else if (row.resultEncoding === "base64" && !io.stdout.isTTY) io.stdout.write(status.result!)
     else if (result !== null) printLines(io, [row.resultEncoding === "base64" ? `base64:${result}` : result])
-    else if (state === "done") say("the job is done, but its worker has reported no result")
-    else if (state !== "failed") say(`the job is ${state}`)
-    if (output === "text" && reason !== null) say(`the job has failed: ${reason}`)
+    else if (reason === null)
+      say(state === "done" ? "the job is done, but its worker has reported no result" : `the job is ${state}`)
+    const ending = state === "done" ? "is done, but its result cannot be stored" : "has failed"
+    if (output === "text" && reason !== null) say(`the job ${ending}: ${reason}`)
     return ["failed", "cancelled", "unknown"].includes(state) ? exitCodes.failed : exitCodes.ok
   })

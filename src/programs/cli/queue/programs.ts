@@ -34,7 +34,7 @@ export function isProgram(io: Io, name: string): boolean {
   })
 }
 
-/** Stores the output of a program as a JSON string. A job whose output it refuses is not tried again. */
+/** Stores the output of a program as a JSON string. A job whose output it refuses is done without a result. */
 export const outputCodec: Codec<unknown, Buffer | undefined> = {
   encode(output) {
     if (output!.length > resultBytesMax)

@@ -27,7 +27,10 @@ const jobSchema = v.pipe(
     ),
     result: described(v.optional(v.unknown()), "Of a job that is done, if its worker has reported JSON"),
     resultBase64: described(v.optional(v.string()), "Instead of `result`, if the bytes are not JSON"),
-    reason: described(v.optional(v.string()), "The last error of a job that has failed"),
+    reason: described(
+      v.optional(v.string()),
+      "The last error of a failed job, or why a job that is done has no result",
+    ),
   }),
   v.title("Job"),
 )

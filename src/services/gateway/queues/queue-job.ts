@@ -1,11 +1,12 @@
 /** Declares a job that an HTTP worker has, and remembers the last decisions about jobs for repeated requests. */
+import type { Report } from "../../../client/queue/lock.js"
 import { Problem } from "../../../core/http/problem.js"
 
 /** Errors of all methods: Problem 409; errors of the client. */
 export interface Job {
   readonly isLastAttempt: boolean
   /** `result`: for the waiters of a queue with results. */
-  accept(result: Buffer | undefined): Promise<void>
+  accept(result: Report | undefined): Promise<void>
   /** Returns the end of the lock. */
   extend(): Promise<number>
   /** Does not wait for the delay. */

@@ -8,7 +8,9 @@
 import { ClientError } from "../../../client/errors.js"
 import type { LockedRecord } from "../../../client/queue/delivery.js"
 import type { GroupSettings } from "../../../client/queue/group-settings.js"
-import { Ack, LockLostError } from "../../../client/queue/lock.js"
+import { Ack, LockLostError, type Report } from "../../../client/queue/lock.js"
+import { problemOfSize } from "../../../client/queue/result-codec.js"
+import { refusedResultLine } from "../../../client/queue/result-reports.js"
 import { JobSettler } from "../../../client/queue/settle-jobs.js"
 import { copyOf } from "../../../client/queue/share-member.js"
 import type { Timer } from "../../../core/env/env.js"
@@ -57,6 +59,7 @@ export const outcomes = ["accepted", "released", "dead_letter", "extended"] as c
 export interface Result {
   readonly outcome: (typeof outcomes)[number]
   readonly locked_until?: number
+  readonly warnings?: readonly string[]
 }
 
 export class QueueReceipts {
@@ -163,8 +166,11 @@ export class QueueReceipts {
   /** Errors of this and the next methods: Problem 404, 409; errors of the client. */
   accept(group: string, receipt: string, result: Buffer | undefined): Promise<Result> {
     return this.#once(group, receipt, "acknowledge", async (job) => {
-      await job.accept(result)
-      return { outcome: "accepted" }
+      const problem = result && problemOfSize(result)
+      await job.accept(problem ?? result)
+      if (problem === undefined) return { outcome: "accepted" }
+      this.parts.env.log.log("warn", refusedResultLine, { groupId: group, error: problem })
+      return { outcome: "accepted", warnings: [`${refusedResultLine}: ${problem}`] }
     })
   }
 
@@ -343,7 +349,7 @@ export class QueueReceipts {
 }
 
 /** `delivery.accept` takes a result only if the member itself has turned results on. */
-function acceptWith(delivery: LockedRecord, result: Buffer | undefined): Promise<void> {
+function acceptWith(delivery: LockedRecord, result: Report | undefined): Promise<void> {
   const { lock } = delivery
   if (result === undefined || lock.isSettled) return delivery.accept()
   lock.report = result

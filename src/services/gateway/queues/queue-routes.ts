@@ -97,13 +97,14 @@ const reasonSchema = described(
 )
 const jobResultSchema = described(
   v.optional(v.unknown() as v.GenericSchema<unknown, JsonText>),
-  `Only with \`receipt\`: any JSON of at most ${resultBytesMax} bytes. A queue with results keeps it for the waiters of the job, and other queues ignore it.`,
+  `Only with \`receipt\`: any JSON. A queue with results keeps it for the waiters of the job, and other queues ignore it. With more than ${resultBytesMax} bytes, the job is finished without it.`,
 )
 const resultSchema = v.strictObject({
   receipt: v.string(),
   status: integer,
   outcome: v.optional(v.picklist(outcomes)),
   locked_until: v.optional(lockedUntilSchema),
+  warnings: described(v.optional(v.array(v.string())), "The job is finished, but its result is too large"),
   error: v.optional(problemSchema),
 })
 const listedResultSchema = v.pipe(resultSchema, v.title("ReceiptResult"))
@@ -278,10 +279,7 @@ function resultBytesOf(result: JsonText | undefined, isForList: boolean): Buffer
   if (result === undefined || (isForList && result.text === "null")) return undefined
   if (isForList)
     throw badField("result", "a result belongs to one job", "send it with receipt, in a request of its own")
-  const bytes = Buffer.from(result.text)
-  if (bytes.length <= resultBytesMax) return bytes
-  const detail = `the result has ${bytes.length} bytes, and may have ${resultBytesMax}`
-  throw badField("result", detail, "store it elsewhere, and send its place; the receipt stays valid")
+  return Buffer.from(result.text)
 }
 
 async function answerFor(

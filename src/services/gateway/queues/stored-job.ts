@@ -5,6 +5,7 @@
  * it, so a request that finds the delivery ended then counts as repeated.
  */
 import { ClientError, TimeoutError } from "../../../client/errors.js"
+import type { Report } from "../../../client/queue/lock.js"
 import type { JobAction, JobOrder, JobOutcome, JobSettler } from "../../../client/queue/settle-jobs.js"
 import type { Env } from "../../../core/env/env.js"
 import { resultWithin } from "../../../core/env/waiting.js"
@@ -51,7 +52,7 @@ export class StoredJob implements Job {
     await this.#settle("giveBack", settleMsMax)
   }
 
-  async accept(result: Buffer | undefined): Promise<void> {
+  async accept(result: Report | undefined): Promise<void> {
     await this.#expect("accept", ["finished"], { report: result })
   }
 
