@@ -2,6 +2,7 @@
 import type { Offset } from "../../core/base/ids.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { jobActions, jobOutcomes } from "../../core/protocol/messages/queue-jobs.js"
+import { nextWaitMs } from "./declined-jobs.js"
 import { type AcknowledgedRange, acknowledgeTypes, type DeliveryWindow, type Refusal } from "./delivery-window.js"
 import { isFinished, type Lock, type Run, sizeOf } from "./runs.js"
 
@@ -42,8 +43,8 @@ export function acknowledgeRanges(
   return undefined
 }
 
-/** One of `jobOutcomes`: `done` if the delivery has the lock of its job. */
-export function checkJob(window: DeliveryWindow, { offset, deliveryCount }: SettledJob): number {
+/** One of `jobOutcomes`: `done` if the delivery has the lock of its job, and the action may follow. */
+export function checkJob(window: DeliveryWindow, { offset, deliveryCount, action }: SettledJob): number {
   if (offset < window.runs.start) return jobOutcomes.finished
   const found = window.runs.at(offset)
   if (found === undefined) return jobOutcomes.lost
@@ -51,12 +52,15 @@ export function checkJob(window: DeliveryWindow, { offset, deliveryCount }: Sett
   if (open === undefined || found.state === "archiving") return jobOutcomes.finished
   if (open.deliveryCount !== deliveryCount) return jobOutcomes.lost
   if (found.lock === undefined) return jobOutcomes.released
-  return found.lock.deadlineMs === Number.POSITIVE_INFINITY ? jobOutcomes.lost : jobOutcomes.done
+  if (found.lock.deadlineMs === Number.POSITIVE_INFINITY) return jobOutcomes.lost
+  const isOverdue = action === jobActions.decline && nextWaitMs(offset, found.declines) === 0
+  return isOverdue ? jobOutcomes.overdue : jobOutcomes.done
 }
 
 /** For a job that `checkJob` has passed. */
 export function settleJob(window: DeliveryWindow, job: SettledJob, renewed: Lock, wallMs: number): void {
-  const { offset, action, delayMs } = job
+  const { offset, action } = job
+  const delayMs = action === jobActions.decline ? nextWaitMs(offset, window.runs.at(offset)!.declines) : job.delayMs
   const notBeforeMs = delayMs > 0 ? Math.min(Math.ceil(wallMs + delayMs), Number.MAX_SAFE_INTEGER) : undefined
   window.runs.change(offset, offset, (run) => apply(window, run, action, renewed, notBeforeMs))
   window.settle()
@@ -90,9 +94,10 @@ function apply(window: DeliveryWindow, run: Run, type: number, renewed: Lock | u
   // Two ranges may have one offset in common.
   if (run.state !== "acquired") return
   if (type === acknowledgeTypes.renew) run.lock = renewed
-  else if (type === acknowledgeTypes.release || type === jobActions.giveBack) {
+  else if (type === acknowledgeTypes.release || type === jobActions.giveBack || type === jobActions.decline) {
+    if (type === jobActions.decline) run.declines++
     window.counts.released += sizeOf(run)
-    window.release(run, type === jobActions.giveBack ? "uncounted" : "released", notBeforeMs)
+    window.release(run, type === acknowledgeTypes.release ? "released" : "uncounted", notBeforeMs)
   } else if (type === acknowledgeTypes.accept) {
     window.counts.accepted += sizeOf(run)
     window.finish(run, "accepted")

@@ -121,6 +121,7 @@ export class DeliveryWindow {
       this.runs.change(first, lastOffset, (run) => {
         run.deliveryCount = deliveryCount
         run.uncounted = batch.uncounted
+        run.declines = batch.declines
         if (isArchiving) {
           // The reason is not stored. Kafka concludes it in the same way.
           run.wasRejected = attemptsOf(run) < this.rules().deliveryLimit
@@ -208,7 +209,7 @@ export class DeliveryWindow {
     const batch = this.waiting.removeAt(offset)
     if (batch === undefined) return void this.skip(offset, offset)
     const finished = { deliveryState: stored.passed, deliveryCount: joinedDeliveryCount, uncounted: 0, notBeforeMs: 0 }
-    this.#changes.add({ ...batch, ...finished })
+    this.#changes.add({ ...batch, ...finished, declines: 0 })
     this.#finished(offset, offset, false)
   }
 
@@ -246,11 +247,12 @@ export class DeliveryWindow {
   /** Makes records available that were removed from `waiting`, or gives them up if they have no attempts left. */
   takeBack(batches: readonly StateBatch[]): void {
     const { deliveryLimit } = this.rules()
-    for (const { firstOffset, lastOffset, deliveryCount, uncounted, notBeforeMs } of batches)
+    for (const { firstOffset, lastOffset, deliveryCount, uncounted, declines, notBeforeMs } of batches)
       this.runs.change(firstOffset, lastOffset, (run) => {
         invariant(run.state === "passed", "a waiting record is in no other state")
         run.deliveryCount = deliveryCount
         run.uncounted = uncounted
+        run.declines = declines
         run.wasInterrupted = notBeforeMs === endedMs.interrupted
         run.unit = { last: lastOffset, size: sizeOf(run) }
         this.#setWaited(run, notBeforeMs)
@@ -427,7 +429,7 @@ export class DeliveryWindow {
   #close(run: Run, state: "accepted" | "archived" | "passed"): void {
     if (state === "passed") run.deliveryCount = joinedDeliveryCount
     this.#setWaited(run, 0)
-    run.uncounted = 0
+    run.uncounted = run.declines = 0
     run.unit = undefined
     this.#move(run, state)
   }

@@ -48,6 +48,8 @@ export interface Run {
   deliveryCount: number
   /** The part of `deliveryCount` that is no attempt. */
   uncounted: number
+  /** See `declined-jobs.ts`. */
+  declines: number
   /** The last attempt has ended without a result. */
   wasInterrupted: boolean
   /** Why it is `archiving`. False: it has reached the delivery limit. */
@@ -94,6 +96,7 @@ export class Runs {
       state: "unread",
       deliveryCount: 0,
       uncounted: 0,
+      declines: 0,
       wasInterrupted: false,
       wasRejected: false,
       unit: undefined,

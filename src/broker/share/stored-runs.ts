@@ -23,6 +23,7 @@ export const batchOf = (run: Run, deliveryState: number, notBeforeMs: number): S
   deliveryState,
   deliveryCount: run.deliveryCount,
   uncounted: run.uncounted,
+  declines: run.declines,
   notBeforeMs,
 })
 
@@ -40,6 +41,7 @@ export class UnstoredBatches {
       before.deliveryState === batch.deliveryState &&
       before.deliveryCount === batch.deliveryCount &&
       before.uncounted === batch.uncounted &&
+      before.declines === batch.declines &&
       before.notBeforeMs === batch.notBeforeMs
     if (continues) this.#batches[this.length - 1] = { ...batch, firstOffset: before.firstOffset }
     else this.#batches.push(batch)

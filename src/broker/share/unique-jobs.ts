@@ -91,7 +91,8 @@ export class UniqueJobs {
     if (isTombstone) window.counts.cancellations++
     if (before !== undefined) {
       if (this.#isTaken(before)) this.#precedes(key, before)
-      else if (isTombstone || this.stays === "last") this.#drop(before, isTombstone ? "cancelled" : "replaced")
+      else if (isTombstone || this.stays === "last" || this.#waitsForDeclined(key))
+        this.#drop(before, isTombstone ? "cancelled" : "replaced")
       else if (hasBegun || this.#getsSuccessor(before, notBeforeMs === undefined)) this.#precedes(key, before)
       else return void this.#drop(offset, "replaced")
     }
@@ -166,9 +167,20 @@ export class UniqueJobs {
     const { runs, waiting, rules } = this.window
     const run = runs.at(offset)!
     if (!isFinished(run)) return run.deliveryCount > 0
+    if (this.#wasDeclined(offset)) return true
     const batch = waiting.at(offset)!
     const runsAgain = batch.notBeforeMs > endedMs.released && attemptsOf(batch) < rules().deliveryLimit
     return batch.deliveryCount > 0 && (wasKept || !runsAgain)
+  }
+
+  /** A worker could not decode the job, so it may never run. */
+  #wasDeclined(offset: Offset): boolean {
+    return ((this.window.waiting.at(offset) ?? this.window.runs.at(offset))?.declines ?? 0) > 0
+  }
+
+  /** Then the newest job stays with "first" too, because its sender is the most likely to be repaired. */
+  #waitsForDeclined(key: string): boolean {
+    return this.#earlier.get(key)?.some((offset) => this.#wasDeclined(offset)) === true
   }
 
   #precedes(key: string, offset: Offset): void {

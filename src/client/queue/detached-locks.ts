@@ -24,6 +24,7 @@ const actions: Readonly<Record<Ack, readonly [JobAction, JobOutcome]>> = {
   [Ack.reject]: ["reject", "finished"],
   [Ack.release]: ["release", "released"],
   [Ack.giveBack]: ["giveBack", "released"],
+  [Ack.decline]: ["decline", "released"],
   [Ack.renew]: ["renew", "done"],
 }
 /** Time for an acknowledgement whose lock is about to end. */
@@ -101,7 +102,8 @@ export class DetachedLocks implements LockCarrier {
     this.#settler ??= new JobSettler(cluster)
     try {
       const { outcome, lockEndMs } = await this.#settler.settle(order, withinMs)
-      if (outcome !== "done" && outcome !== repeated) lock.lose("the broker has ended this delivery")
+      if (outcome === "overdue") lock.isSettled = false
+      else if (outcome !== "done" && outcome !== repeated) lock.lose("the broker has ended this delivery")
       else if (type === Ack.renew) lock.endMs = lockEndMs
       else this.forget(lock)
     } catch (error) {
@@ -110,7 +112,8 @@ export class DetachedLocks implements LockCarrier {
         lock.isKept = false
         return renewalRefusal()
       }
-      lock.lose(error.message)
+      if (type === Ack.decline && error.code === "INVALID_REQUEST") lock.isSettled = false
+      else lock.lose(error.message)
     }
     return undefined
   }

@@ -9,10 +9,13 @@ import type { SharePartition } from "./share-partition.js"
 
 /**
  * Kafka's codes. `gap`: the offsets have no records for programs. `giveBack` is Ottla's: a release of a job that was
- * not started, which costs no attempt in a queue.
+ * not started, which costs no attempt in a queue. `decline` is the same for a job that the worker cannot decode. If the
+ * broker refuses it, the lock is unsettled again.
  */
-export const Ack = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4, giveBack: 5 } as const
+export const Ack = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4, giveBack: 5, decline: 6 } as const
 export type Ack = (typeof Ack)[keyof typeof Ack]
+
+export const isOwnAck = (type: Ack): boolean => type === Ack.giveBack || type === Ack.decline
 
 /** In a queue with results: the result of an accepted job, or the error of a rejected one. A text: why it has no result. */
 export type Report = Uint8Array | null | string

@@ -14,7 +14,7 @@ import type { Admin } from "../admin/admin.js"
 import { goodbyeMs } from "../consumer/group/commits.js"
 import { FailedRecords, isTooLarge } from "../consumer/group/failed-records.js"
 import { causesOf, textOf } from "../consumer/group/failure-text.js"
-import { ClientError, CodecError, ConfigError } from "../errors.js"
+import { ClientError, ConfigError } from "../errors.js"
 import {
   beginsRun,
   type Excuse,
@@ -43,6 +43,7 @@ import { Job, RunningJobs } from "./running-jobs.js"
 import type { ShareMember, Taker } from "./share-member.js"
 import { StartGate } from "./start-gate.js"
 import { storeLetter } from "./store-letter.js"
+import { isUndecodable, UndecodableJobs } from "./undecodable-jobs.js"
 import type { Tracing } from "../tracing/tracing.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
 import { optionMs } from "../options/duration.js"
@@ -80,6 +81,7 @@ export class QueueRun implements Taker {
   readonly #stopTimeoutMs: number
   readonly #deadLetterTopic: NonNullable<QueueRunOptions["deadLetterTopic"]>
   readonly #failures: FailedRecords
+  readonly #undecodable: UndecodableJobs
   readonly #attempts: Attempts
   readonly #jobs = new RunningJobs()
   /** Since when and why a job waits after excused failures. */
@@ -109,6 +111,7 @@ export class QueueRun implements Taker {
     this.#stopTimeoutMs = durationOption("stopTimeout", options.stopTimeout, stopMsDefault)
     this.#deadLetterTopic = deadLetterTopic
     this.#failures = new FailedRecords({ env, groupId, topics, producer, retryTopicOf }, { retry, deadLetterTopic })
+    this.#undecodable = new UndecodableJobs(env.clock, this.#failures)
     this.#attempts = new Attempts(env, admin, groupId, given.attempts)
     const limitMs = timeoutMs === Number.POSITIVE_INFINITY ? undefined : limitOption("timeout", timeoutMs, 0, 1)
     this.handlers = new Handlers(env, {
@@ -351,9 +354,11 @@ export class QueueRun implements Taker {
       if (lock.isSettled || (lock.lost !== undefined && (lock.partition.isQueue || !isUsedUp))) return
       // So the late attempts at the start of this run are ordinary retries.
       if (!isUsedUp) this.#gate.oneByOne = 0
-      const isUndecodable = error instanceof CodecError && error.record === job.first.record
+      const cannotDecode = isUndecodable(job, error)
+      job.isDeclined = cannotDecode && (await this.#undecodable.decline(job, error))
+      if (job.isDeclined) return
       const isFinal =
-        deliveryCount >= this.#attempts.count || isUndecodable || job.first.error?.code === "DELAY_TOO_LONG"
+        deliveryCount >= this.#attempts.count || cannotDecode || job.first.error?.code === "DELAY_TOO_LONG"
       const delayMs = isFinal ? undefined : this.#failures.delayAfter(record, error, deliveryCount)
       if (delayMs === undefined) await this.#setAside(job, error)
       else this.parts.member.keeper.releaseAfter(lock, delayMs)
@@ -395,7 +400,9 @@ export class QueueRun implements Taker {
 
   #free(job: Job): void {
     this.#jobs.remove(job)
-    this.#ahead.ended(job.first.lock, this.parts.env.clock.monotonicMs() - job.startedMs)
+    // A worker that fetched ahead would take even more of the jobs that only others can decode.
+    const durationMs = job.isDeclined ? Number.POSITIVE_INFINITY : this.parts.env.clock.monotonicMs() - job.startedMs
+    this.#ahead.ended(job.first.lock, durationMs)
     this.#gate.ended(job.first)
   }
 }

@@ -31,6 +31,8 @@ export class Job extends Call {
   returned: { readonly result: unknown } | undefined
   /** The run has ended before the job. */
   isAbandoned = false
+  /** This worker cannot decode it, and has left it to the others. */
+  isDeclined = false
   readonly key: string
 
   constructor(

@@ -8,7 +8,7 @@
 import type { Uuid } from "../../core/base/ids.js"
 import { Errors, errorByCode } from "../../core/protocol/errors.js"
 import { BrokerError } from "../errors.js"
-import { Ack, type AckListener, Lock, renewalRefusal } from "./lock.js"
+import { Ack, type AckListener, isOwnAck, Lock, renewalRefusal } from "./lock.js"
 
 export interface AcknowledgementBatch {
   readonly firstOffset: number
@@ -101,11 +101,11 @@ export class SharePartition {
     if (this.#queue.length > 0) this.queued(this)
     const batches: AcknowledgementBatch[] = []
     for (const lock of waiting) {
-      if (this.isQueue && (lock.queued === Ack.giveBack || lock.delayMs > 0 || lock.report !== undefined)) {
+      if (this.isQueue && (isOwnAck(lock.queued!) || lock.delayMs > 0 || lock.report !== undefined)) {
         this.detach(lock)
         continue
       }
-      const type = lock.queued === Ack.giveBack ? Ack.release : lock.queued!
+      const type = isOwnAck(lock.queued!) ? Ack.release : lock.queued!
       this.#sent.push({ lock, type, listeners: lock.listeners })
       lock.sent = type
       lock.queued = lock.listeners = undefined

@@ -10,6 +10,9 @@ export const ruleSettings = {
   hasResults: "ottla.queue.results",
 } as const
 
+/** How long a job that its workers cannot decode waits for one that can. A rolling deployment fits into this time. */
+export const undecodableMinutes = 15
+
 export interface QueueRules {
   /** Which of two waiting jobs with the same key stays. Null: both. */
   readonly unique: "first" | "last" | null

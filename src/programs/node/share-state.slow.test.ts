@@ -31,6 +31,7 @@ const batch = (offset: number, deliveryState = 2): StateBatch => ({
   deliveryState,
   deliveryCount: 1,
   uncounted: 0,
+  declines: 0,
   notBeforeMs: 0,
 })
 

@@ -18,6 +18,8 @@ export const coordinatorKeyOf = ({ groupId, topicId, partition }: ShareKey): str
 /** The batches of one write, or of one page of a read. They fit into a record of the default size. */
 export const pageOfBatchesMax = 5000
 
+export const declinesMax = 127
+
 /** `state-batches.ts` decides which of two batches with the same offset wins. */
 export interface StateBatch {
   readonly firstOffset: Offset
@@ -27,6 +29,8 @@ export interface StateBatch {
   readonly deliveryCount: number
   /** The part of `deliveryCount` that is no attempt. */
   readonly uncounted: number
+  /** The part of `uncounted` in which a worker could not decode the record, at most `declinesMax`. */
+  readonly declines: number
   /**
    * Above 0: the records wait for this wall time. Below 0: a worker has them, and the next leader keeps them for that
    * worker for this number of milliseconds.

@@ -11,6 +11,7 @@ const batch = (
   deliveryState: number,
   deliveryCount: number,
   uncounted = 0,
+  declines = 0,
   notBeforeMs = 0,
 ): StateBatch => ({
   firstOffset,
@@ -18,6 +19,7 @@ const batch = (
   deliveryState,
   deliveryCount,
   uncounted,
+  declines,
   notBeforeMs,
 })
 
@@ -25,6 +27,7 @@ const compare = (a: StateBatch, b: StateBatch) =>
   a.deliveryCount - b.deliveryCount ||
   a.deliveryState - b.deliveryState ||
   a.uncounted - b.uncounted ||
+  a.declines - b.declines ||
   a.notBeforeMs - b.notBeforeMs
 
 /** One entry for each offset. */

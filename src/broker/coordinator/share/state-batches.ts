@@ -1,11 +1,11 @@
 /**
  * Combines the state batches of a share partition: each offset keeps its highest delivery count, for this count its
- * highest state, then the most uncounted deliveries, and then the latest time.
+ * highest state, then the most uncounted deliveries and declines, and then the latest time.
  *
  * The result does not depend on the order of the batches. Source: Kafka's PersisterStateBatchCombiner.
  */
 import type { Offset } from "../../../core/base/ids.js"
-import type { StateBatch } from "./contract.js"
+import { declinesMax, type StateBatch } from "./contract.js"
 import { StatePage, width } from "./state-page.js"
 
 /** Limits what an insertion moves. */
@@ -13,9 +13,11 @@ export const pageBatchesMax = 128
 /** The other pages are packed. */
 export const openPagesMax = 16
 const uncountedRanks = 0x8000
+const declineRanks = declinesMax + 1
 
-const rankOf = ({ deliveryCount, deliveryState, uncounted }: StateBatch): number =>
-  (deliveryCount * 256 + (deliveryState + 128)) * uncountedRanks + Math.max(0, uncounted)
+const rankOf = ({ deliveryCount, deliveryState, uncounted, declines }: StateBatch): number =>
+  ((deliveryCount * 256 + (deliveryState + 128)) * uncountedRanks + Math.max(0, uncounted)) * declineRanks +
+  Math.max(0, declines)
 
 export class StateBatches {
   /** Sorted, and none is empty. A page has the offsets up to the first offset of the next one. */
@@ -168,13 +170,15 @@ export class StateBatches {
 }
 
 function batchAt(numbers: readonly number[], at: number): StateBatch {
-  const kafkas = Math.floor(numbers[at + 2]! / uncountedRanks)
+  const counts = Math.floor(numbers[at + 2]! / declineRanks)
+  const kafkas = Math.floor(counts / uncountedRanks)
   return {
     firstOffset: numbers[at]!,
     lastOffset: numbers[at + 1]!,
     deliveryState: (kafkas & 255) - 128,
     deliveryCount: kafkas >> 8,
-    uncounted: numbers[at + 2]! - kafkas * uncountedRanks,
+    uncounted: counts - kafkas * uncountedRanks,
+    declines: numbers[at + 2]! - counts * declineRanks,
     notBeforeMs: numbers[at + 3]!,
   }
 }

@@ -13,6 +13,7 @@ const batch = (firstOffset: number, lastOffset: number, deliveryState: number, d
   deliveryState,
   deliveryCount,
   uncounted: 0,
+  declines: 0,
   notBeforeMs: 0,
 })
 

@@ -67,7 +67,7 @@ const negativePartition = failure(Errors.INVALID_REQUEST, "The partition id cann
 const uninitialized = (operation: string): StateResult =>
   failure(Errors.INVALID_REQUEST, `${operation} operation on uninitialized share partition not allowed.`)
 
-const encodedBatchBytes = 36
+const encodedBatchBytes = 40
 /** More than a snapshot needs without its state batches and its group id. */
 const snapshotOverheadBytes = 256
 

@@ -5,14 +5,19 @@
 import { array, bool, bytes, int16, int32, int64, int8, string, uuid } from "../field.js"
 import { api } from "../message.js"
 
-/** `renew` also gives the lock to the sender's member. `giveBack`: the job was not started, so it loses no attempt. */
-export const jobActions = { accept: 1, release: 2, reject: 3, renew: 4, giveBack: 5 } as const
+/**
+ * `renew` also gives the lock to the sender's member. `giveBack`: the job was not started, so it loses no attempt.
+ * `decline`: the same for a job that the worker cannot decode; the broker chooses the delay. Brokers of release 0.7
+ * refuse it with INVALID_REQUEST.
+ */
+export const jobActions = { accept: 1, release: 2, reject: 3, renew: 4, giveBack: 5, decline: 6 } as const
 
 /**
  * `done`: the action has had its effect. The others have changed nothing. `finished`: the job was accepted or archived
  * before. `released`: this delivery has ended, and there is no later one. `lost`: the job was delivered again.
+ * `overdue`: the job has been declined for too long, so its worker keeps the lock and stores the dead letter.
  */
-export const jobOutcomes = { done: 0, finished: 1, released: 2, lost: 3 } as const
+export const jobOutcomes = { done: 0, finished: 1, released: 2, lost: 3, overdue: 4 } as const
 
 /** The delivery count names the lock, so the request needs no session and can be repeated on any connection. */
 export const settleJobs = api({

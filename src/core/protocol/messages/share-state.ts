@@ -15,6 +15,7 @@ export const stateBatches = () =>
     deliveryCount: int16(),
     uncounted: int16({ taggedVersions: "0+", tag: 10_000, default: 0 }),
     notBeforeMs: int64({ taggedVersions: "0+", tag: 10_001, default: 0 }),
+    declines: int8({ taggedVersions: "0+", tag: 10_002, default: 0 }),
   })
 
 const request = <F extends Fields>(fields: F) => ({

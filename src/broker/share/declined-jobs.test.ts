@@ -1,0 +1,19 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { declinesMax } from "../coordinator/share/contract.js"
+import { nextWaitMs } from "./declined-jobs.js"
+
+test("the waits of each declined job add up to 15 minutes, within the declines that can be stored", () => {
+  for (const offset of [0, 1, 2, 977, 2 ** 40 + 5]) {
+    const waits = Array.from({ length: declinesMax + 1 }, (_, declines) => nextWaitMs(offset, declines))
+    const used = waits.slice(0, waits.indexOf(0))
+    assert.equal(
+      used.reduce((sum, ms) => sum + ms),
+      900_000,
+    )
+  }
+})
+
+test("jobs that are declined together return at different times", () => {
+  assert.equal(new Set(Array.from({ length: 20 }, (_, offset) => nextWaitMs(offset, 0))).size, 20)
+})

@@ -1,0 +1,119 @@
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import { type Codec, type QueueConfig, string, topic } from "../../client/index.js"
+import { queueSite } from "./fixtures/queue-site.js"
+
+/** A worker of version N decodes the jobs whose last character is a number up to N. */
+const upTo = (version: number): Codec<string> => ({
+  encode: string.encode,
+  decode: (bytes) => (Number(`${bytes}`.at(-1)) <= version ? `${bytes}` : assert.fail("it has an unknown form")),
+})
+
+async function site(rules: Partial<QueueConfig<string>> = {}) {
+  const t = await queueSite(rules)
+  await t.during(t.queue.close())
+  const [done, lines]: [string[], string[]] = [[], []]
+  const letters = () => t.during(t.client.deadLetters({ group: "g" }).peek())
+  let deliveries = 0
+  return {
+    ...{ ...t, done, lines, letters },
+    deliveries: () => deliveries,
+    dead: async () => (await letters()).map(({ record }) => record.value).join(" "),
+    async worker(version: number) {
+      const client = t.broker.client({ logger: { warn: (line) => void lines.push(line) } })
+      const value = upTo(version)
+      const counted = { ...value, decode: (bytes: Buffer) => (deliveries++, value.decode(bytes)) }
+      const queue = client.queue({ ...t.config, topics: [topic("jobs", { key: string, value: counted })] })
+      const handler = ({ value }: { value: string | null }, { attempt }: { attempt: number }): void => {
+        done.push(attempt === 1 ? value! : `${value} in attempt ${attempt}`)
+      }
+      void queue.run(handler, { retry: { attempts: 1 } })
+      await t.during(queue.ready())
+      return { close: () => t.during(client.close()) }
+    },
+  }
+}
+
+for (const priorities of [false, true])
+  test(`an old worker leaves an old backlog to a new one, without an attempt (priorities: ${priorities})`, async () => {
+    await using t = await site({ priorities })
+    await t.send(Array(100).fill("2").join(" "))
+    await t.broker.clock.advance("1h")
+    await t.worker(1)
+    await t.worker(2)
+    await t.broker.clock.advance("10s")
+    assert.deepEqual([t.done, await t.dead()], [Array(100).fill("2"), ""])
+  })
+
+test("a job that no worker decodes becomes a dead letter after 15 minutes, with few deliveries and warnings", async () => {
+  await using t = await site()
+  await t.worker(1)
+  await t.send("2 1")
+  assert.deepEqual([t.done, t.lines.length], [["1"], 1])
+  assert.match(t.lines[0]!, /cannot decode.*dead letter.*15 minutes/)
+  await t.broker.clock.advance("890s")
+  assert.equal(await t.dead(), "")
+  await t.broker.clock.advance("30s")
+  const [letter] = await t.letters()
+  assert.match(letter!.message, /cannot be decoded: it has an unknown form/)
+  assert.equal(letter!.deliveryCount, 1)
+  assert.ok(t.deliveries() < 70 && t.lines.length < 20, `${t.deliveries()} deliveries, ${t.lines.length} lines`)
+})
+
+test("the time of an undecodable job continues through restarts of workers and of the broker", async () => {
+  await using t = await site()
+  await t.send("2")
+  for (let count = 0; count < 4; count++) {
+    assert.equal(await t.dead(), "")
+    const worker = await t.worker(1)
+    await t.broker.clock.advance("4m")
+    await worker.close()
+    await t.restart()
+  }
+  assert.equal(await t.dead(), "2")
+})
+
+test("the calls of later do not count for the time of an undecodable job", async () => {
+  await using t = await site()
+  await t.send("2")
+  let calls = 0
+  const stop = new AbortController()
+  const running = t.client.queue(t.config).run((_, { later }) => (++calls === 100 && stop.abort(), later(1)), stop)
+  await t.during(running, "10s")
+  await t.worker(1)
+  await t.broker.clock.advance("10s")
+  assert.equal(await t.dead(), "")
+})
+
+for (const [unique, dead] of [
+  ["first", "a2"],
+  ["last", ""],
+] as const)
+  test(`with "${unique}", undecodable jobs keep no later job of their key out, also at a new leader`, async () => {
+    await using t = await site({ unique })
+    await t.worker(1)
+    await t.send("a2")
+    await t.broker.clock.advance("20s")
+    await t.restart()
+    for (const job of ["a3", "a1"]) await t.send(job)
+    await t.broker.clock.advance("16m")
+    assert.deepEqual([t.done, await t.dead()], [["a1"], dead])
+  })
+
+test('with "first", a job that only a new worker decodes stays, and a tombstone cancels such a job', async () => {
+  await using t = await site({ unique: "first" })
+  await t.worker(1)
+  await t.send("a2 b2")
+  await t.send("a1 b-")
+  await t.worker(2)
+  await t.broker.clock.advance("10s")
+  assert.deepEqual([t.done, await t.dead()], [["a2", "a1"], ""])
+})
+
+test("with a broker that does not keep undecodable jobs, the dead letter comes at once", async () => {
+  await using t = await site()
+  t.broker.faults.on({ api: "SettleJobs", times: 1 }, { error: "INVALID_REQUEST" })
+  await t.worker(1)
+  await t.send("2")
+  assert.deepEqual([await t.dead(), (await t.jobs()).partitions[0]!.firstUnfinishedOffset], ["2", null])
+})
