@@ -11,8 +11,8 @@ const batch = (
   deliveryState: number,
   deliveryCount: number,
   uncounted = 0,
-  declines = 0,
   notBeforeMs = 0,
+  declines = 0,
 ): StateBatch => ({
   firstOffset,
   lastOffset,
