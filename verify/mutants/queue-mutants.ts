@@ -32,8 +32,7 @@ const calm = '"faults":"calm"'
 
 export const queueMutants: readonly Mutant[] = [
   ofOutcomes("due jobs do not go round", "due-turns", "this.#from = batch.lastOffset + 1;", "", '"priorities":false'),
-  ofOutcomes("all jobs have one priority", "job-order", "priorityOf(record ?? noHeaders)", "0", withPriorities),
-  ofOutcomes("a tenant keeps its turn", "job-order", "level.first = lane.next", "void 0", withPriorities),
+  ofOutcomes("all jobs have one priority", "job-order", "priorityOf(job)", "0", withPriorities),
   ofOutcomes("a cancelled job has no outcome", "unique-jobs", "this.onCancelled(offset)", "void 0", withResults),
   ofOutcomes("a waiter does not look for a later job", "job-states", "scan.jobs.unfinishedOf(name)", "[]", withResults),
   ofOutcomes(

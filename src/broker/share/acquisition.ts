@@ -23,6 +23,8 @@ export interface Demand {
   readonly isStrict: boolean
   /** The preferred size of a unit. */
   readonly batchSize: number
+  /** In a queue with priorities: the jobs that the fetch has chosen from this partition. */
+  readonly chosen: readonly Offset[] | undefined
 }
 
 export interface AcquiredRange {

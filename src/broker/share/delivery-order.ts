@@ -2,7 +2,7 @@
  * Declares the order in which a share partition delivers its records: `log-order.ts`, or `priority-order.ts` in a queue
  * with priorities.
  *
- * An order chooses the records of a fetch and reads them. Their states are in the window, so an order stores nothing,
+ * An order offers the records for a fetch and reads them. Their states are in the window, so an order stores nothing,
  * and another one can replace it at any time.
  */
 import type { Offset } from "../../core/base/ids.js"
@@ -12,6 +12,7 @@ import type { Partition } from "../replication/partition.js"
 import type { ShareSettings } from "../requests/share-settings.js"
 import type { AcquiredRange, Demand } from "./acquisition.js"
 import type { ChunkReader } from "./chunk-reader.js"
+import type { ReadyLevel } from "./job-choice.js"
 import type { ReadyJobs } from "./job-order.js"
 import type { Lock, Run } from "./runs.js"
 import type { StateBatch } from "./state-client.js"
@@ -39,6 +40,8 @@ export interface Wanted {
   readonly maxRecords: number
   readonly maxBytes: number
   readonly minBytes: number
+  /** See `Demand`. */
+  readonly chosen: readonly Offset[] | undefined
 }
 
 /** The bytes that a response has left. Its first batch may exceed them. */
@@ -57,8 +60,10 @@ export interface Acquired {
 export interface WindowListener {
   /** The records wait for the time of the batch. `keepsTurn`: their delivery has ended without a result. */
   waits(batch: StateBatch, keepsTurn: boolean): void
-  /** A member is about to get the records. */
+  /** A member is about to get the records, or has them from before this order. */
   acquiring(run: Run): void
+  /** The lock of the records has ended. */
+  unlocked(run: Run): void
   /** A waiting job returns to the window. */
   recalled(offset: Offset): void
   /** `isStart`: all records before them are finished too. */
@@ -68,10 +73,14 @@ export interface WindowListener {
 export interface DeliveryOrder extends WindowListener {
   /** A record that the window knows could be delivered now. */
   readonly hasReady: boolean
+  /** For a partition without unseen records: its jobs are held back only for a moment, and keep their places. */
+  readonly resumesSoon: boolean
   /** Makes waiting records ready whose time has come. Returns the milliseconds until more can be. */
   advance(wallMs: number, endOffset: Offset): number
   /** At most so many records may be acquired now. 0: there is none. */
   unseen(settings: ShareSettings): number
+  /** What a fetch may choose from, with `job-choice.ts`. Undefined: the order has only one sequence. */
+  levels(): Iterator<ReadyLevel, undefined> | undefined
   /**
    * For a partition with unseen records: reads them, unless enough of them are in memory. A read that gets no records
    * resolves with a code.

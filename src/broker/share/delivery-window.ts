@@ -225,6 +225,8 @@ export class DeliveryWindow {
 
   /** Gives `order` a job that the window has had before the order has noted it. */
   reorder(offset: Offset): void {
+    if (this.runs.at(offset)!.state === "acquired")
+      return this.runs.change(offset, offset, (run) => this.order.acquiring(run))
     this.#waitIfAvailable(offset)
     const batch = this.waiting.at(offset)
     if (batch === undefined) return
@@ -438,6 +440,7 @@ export class DeliveryWindow {
     const isFinal = run.state === "accepted" || run.state === "archived"
     invariant(!isFinal || state === "passed", "a finished record must not be delivered again")
     invariant(this.sizes[run.state] >= sizeOf(run), "each record of a window must be counted in its state")
+    if (run.state === "acquired") this.order.unlocked(run)
     this.sizes[run.state] -= sizeOf(run)
     this.sizes[state] += sizeOf(run)
     run.state = state

@@ -1,17 +1,19 @@
 /**
- * Orders the waiting jobs of one partition in a queue with priorities: the lowest number first, and its tenants in
- * turns. A job that becomes ready joins the end of its priority and tenant.
+ * Orders the waiting jobs of one partition in a queue with priorities, and counts the running ones of each tenant.
+ * A job that becomes ready joins the end of its priority and tenant. `job-choice.ts` chooses among the tenants.
  *
  * Nothing is stored: `key-scan.ts` notes each unfinished job again at a new leader. Jobs beyond the budget keep the
- * order of the log, and get every second delivery.
+ * order of the log, and get every second fetch.
  */
 import { Heap, type Ranked } from "../../core/base/heap.js"
 import type { Offset } from "../../core/base/ids.js"
 import { type Linked, Ring } from "../../core/base/ring.js"
-import { priorityOf, tenantOf } from "../../core/protocol/job-headers.js"
+import { noTenant, priorityOf, type TenantId, tenantIdOf, tenantOf } from "../../core/protocol/job-headers.js"
 import type { RecordView } from "../../core/protocol/record-batch.js"
 import { StateBatches } from "../coordinator/share/state-batches.js"
+import type { ReadyLane, ReadyLevel } from "./job-choice.js"
 import { forEachIn } from "./offset-maps.js"
+import type { RunningTenants } from "./running-tenants.js"
 import type { StateBatch } from "./state-client.js"
 import { endedMs } from "./stored-runs.js"
 import type { KeyBudget } from "./unique-jobs.js"
@@ -25,7 +27,7 @@ interface Job extends Linked<Job>, Ranked {
 }
 
 /** The ready jobs of one priority and tenant. */
-class Lane extends Ring<Job> implements Linked<Lane> {
+class Lane extends Ring<Job> implements Linked<Lane>, ReadyLane {
   previous: Lane | undefined
   next: Lane | undefined
   unfinished = 0
@@ -33,17 +35,30 @@ class Lane extends Ring<Job> implements Linked<Lane> {
   constructor(
     readonly priority: number,
     readonly tenant: string,
+    readonly tenantId: TenantId,
   ) {
     super()
   }
+
+  *offsets(): Generator<Offset, undefined> {
+    for (const { offset } of this.items()) yield offset
+  }
 }
 
-/** The lanes of one priority that have ready jobs. The first one has its turn. */
-class Level extends Ring<Lane> implements Ranked {
+/** The lanes of one priority that have ready jobs. The first one has waited longest. */
+class Level extends Ring<Lane> implements Ranked, ReadyLevel {
   heapIndex = -1
 
   constructor(readonly rank: number) {
     super()
+  }
+
+  get priority(): number {
+    return this.rank
+  }
+
+  lanes(): Iterable<Lane> {
+    return this.items()
   }
 }
 
@@ -52,6 +67,8 @@ export interface ReadyJobs {
   readonly tenants: { readonly tenant: string; readonly ready: number }[]
 }
 
+/** One fetch gets at most so many jobs beyond the budget. */
+const unorderedMax = 1000
 const noHeaders = { headers: [] }
 const laneName = (priority: number, tenant: string): string => `${priority} ${tenant}`
 
@@ -61,6 +78,7 @@ export class JobOrder {
   readonly #levelsByPriority = new Map<number, Level>()
   readonly #levels = new Heap<Level>()
   readonly #delayed = new Heap<Job>()
+  readonly #running = new Set<Job>()
   /** The waiting jobs beyond the budget. */
   readonly #unordered = new StateBatches()
   #isTurnOfUnordered = false
@@ -69,7 +87,10 @@ export class JobOrder {
   #readyCount = 0
   #wallMs: number = endedMs.released
 
-  constructor(private readonly budget: KeyBudget) {}
+  constructor(
+    private readonly budget: KeyBudget,
+    private readonly tenants: RunningTenants,
+  ) {}
 
   get hasUnordered(): boolean {
     return this.#unordered.size > 0
@@ -84,8 +105,10 @@ export class JobOrder {
   note(offset: Offset, record: RecordView | undefined, jobsMax: number): void {
     this.#end = offset + 1
     if (this.budget.used >= jobsMax) return
-    const [priority, tenant] = [priorityOf(record ?? noHeaders), tenantOf(record ?? noHeaders)]
-    const lane = this.#lanes.getOrInsertComputed(laneName(priority, tenant), () => new Lane(priority, tenant))
+    const job = record ?? noHeaders
+    const [priority, tenant] = [priorityOf(job), tenantOf(job)]
+    const newLane = () => new Lane(priority, tenant, tenantIdOf(job))
+    const lane = this.#lanes.getOrInsertComputed(laneName(priority, tenant), newLane)
     lane.unfinished++
     this.#jobs.set(offset, { offset, lane, rank: 0, heapIndex: -1, previous: undefined, next: undefined })
     this.budget.used++
@@ -122,28 +145,37 @@ export class JobOrder {
     return this.#readyCount >= max ? max : this.#readyCount + this.#dueUnordered(max - this.#readyCount).length
   }
 
-  /** The next ready jobs in their order. Nothing changes before `take`. */
-  upcoming(max: number): Offset[] {
-    const [ordered, unordered] = [this.#upcomingOrdered(max), this.#dueUnordered(max)]
-    if (unordered.length === 0) return ordered
-    const lists = this.#isTurnOfUnordered ? [unordered, ordered] : [ordered, unordered]
-    return Array.from({ length: max }, (_, at) => lists.flatMap((list) => list[at] ?? []))
-      .flat()
-      .slice(0, max)
+  /** The ready jobs by their priorities. The order must not change while they are read. */
+  *levels(): Generator<ReadyLevel, undefined> {
+    const offsets = () => this.#dueUnordered(unorderedMax).values()
+    const unordered: ReadyLevel = { priority: 0, lanes: () => [{ tenantId: noTenant, offsets }] }
+    const isDue = this.#dueUnordered(1).length > 0
+    if (isDue && this.#isTurnOfUnordered) yield unordered
+    yield* this.#levels.ascending()
+    if (isDue && !this.#isTurnOfUnordered) yield unordered
   }
 
   /** The job no longer waits, and its tenant has had its turn. */
   take(offset: Offset): void {
     const lane = this.#remove(offset)?.lane
     this.#isTurnOfUnordered = lane !== undefined
-    const level = lane && this.#levelsByPriority.get(lane.priority)
-    if (level !== undefined && level.first === lane) level.first = lane!.next
+    if (lane === undefined || lane.size === 0) return
+    const level = this.#levelsByPriority.get(lane.priority)!
+    level.remove(lane)
+    level.push(lane)
+  }
+
+  /** A worker has got the jobs, or their locks have ended. */
+  setRunning(first: Offset, last: Offset, isRunning: boolean): void {
+    forEachIn(this.#jobs, first, last, (offset) => this.#setRunning(this.#jobs.get(offset)!, isRunning))
   }
 
   /** The jobs are finished. `isStart`: so are all before them. */
   forget(first: Offset, last: Offset, isStart: boolean): void {
     forEachIn(this.#jobs, first, last, (offset) => {
-      const { lane } = this.#remove(offset)!
+      const job = this.#remove(offset)!
+      const { lane } = job
+      this.#setRunning(job, false)
       this.#jobs.delete(offset)
       if (--lane.unfinished === 0) this.#lanes.delete(laneName(lane.priority, lane.tenant))
       this.budget.used--
@@ -171,24 +203,14 @@ export class JobOrder {
 
   stop(): void {
     this.budget.used -= this.#jobs.size
+    for (const job of this.#running) this.#setRunning(job, false)
   }
 
-  #upcomingOrdered(max: number): Offset[] {
-    const found: Offset[] = []
-    const passed: Level[] = []
-    for (let level = this.#levels.first; level !== undefined; level = this.#levels.first) {
-      let round: Job[] = []
-      for (let lane = level.first!; round.length < Math.min(level.size, max); lane = lane.next!) round.push(lane.first!)
-      while (round.length > 0 && found.length < max) {
-        for (const job of round) found.push(job.offset)
-        round = round.filter((job) => job.next !== job.lane.first).map((job) => job.next!)
-      }
-      if (found.length >= max) break
-      this.#levels.remove(level)
-      passed.push(level)
-    }
-    for (const level of passed) this.#levels.add(level)
-    return found.slice(0, max)
+  #setRunning(job: Job, isRunning: boolean): void {
+    if (this.#running.has(job) === isRunning) return
+    if (isRunning) this.#running.add(job)
+    else this.#running.delete(job)
+    this.tenants.change(job.lane.tenantId, isRunning ? 1 : -1)
   }
 
   #dueUnordered(max: number): Offset[] {

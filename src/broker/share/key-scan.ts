@@ -11,6 +11,7 @@ import { Chunk, notBeforeOf } from "./chunk.js"
 import { waitingRecordsMax } from "./delivery-window.js"
 import { JobOrder } from "./job-order.js"
 import type { LoadedPartition } from "./loaded-partition.js"
+import type { RunningTenants } from "./running-tenants.js"
 import { isFinished } from "./runs.js"
 import type { StateBatch } from "./state-client.js"
 import { endedMs } from "./stored-runs.js"
@@ -28,6 +29,7 @@ export interface ScanHost {
   /** Each is shared by all partitions of a broker. Jobs with priorities must not take the room of keys. */
   readonly keys: KeyBudget
   readonly orderedJobs: KeyBudget
+  readonly tenants: RunningTenants
   isAwaited(): boolean
   onCancelled(offset: Offset): void
   onBroken(error: unknown): void
@@ -53,7 +55,7 @@ export class KeyScan {
     private readonly host: ScanHost,
   ) {
     this.jobs = stays && new UniqueJobs(loaded.window, stays, host.keys, host.onCancelled)
-    this.order = hasPriorities ? new JobOrder(host.orderedJobs) : undefined
+    this.order = hasPriorities ? new JobOrder(host.orderedJobs, host.tenants) : undefined
     this.offset = loaded.window.runs.start
   }
 

@@ -23,6 +23,7 @@ const returnedMax = 8000
 const returnedStep = 2000
 
 export class LogOrder implements DeliveryOrder {
+  readonly resumesSoon = false
   readonly #turns: DueTurns
   #searching: Promise<undefined> | undefined
   #searched: SearchedBatch | undefined
@@ -46,6 +47,8 @@ export class LogOrder implements DeliveryOrder {
   acquiring(run: Run): void {
     if (isNew(run)) this.#turns.newAcquired(sizeOf(run))
   }
+
+  unlocked(): void {}
 
   recalled(): void {}
 
@@ -80,6 +83,8 @@ export class LogOrder implements DeliveryOrder {
     const { jobs, end } = host.allowance()
     return Math.max(0, Math.min(count, jobs, end - next))
   }
+
+  levels(): undefined {}
 
   prepare(wanted: Wanted, settings: ShareSettings): Promise<ErrorCode | undefined> | undefined {
     if (this.#searching !== undefined) return this.#searching

@@ -1,5 +1,5 @@
 /**
- * Delivers the jobs of a queue with priorities: `job-order.ts` chooses them, and `job-reads.ts` reads them.
+ * Delivers the jobs of a queue with priorities: `job-order.ts` orders them, and `job-reads.ts` reads them.
  *
  * All ready jobs wait outside the window. A job returns to it only to be acquired at once, or to become a dead letter.
  */
@@ -8,16 +8,25 @@ import type { ErrorCode } from "../../core/protocol/errors.js"
 import type { ShareSettings } from "../requests/share-settings.js"
 import { Acquisition, type Demand } from "./acquisition.js"
 import type { Acquired, DeliveryOrder, OrderHost, Room, Wanted } from "./delivery-order.js"
+import type { ReadyLevel } from "./job-choice.js"
 import type { JobOrder, ReadyJobs } from "./job-order.js"
 import { JobReads } from "./job-reads.js"
 import type { LoadedPartition } from "./loaded-partition.js"
-import type { Lock } from "./runs.js"
+import type { Lock, Run } from "./runs.js"
 import type { StateBatch } from "./state-client.js"
+
+/**
+ * A partition delivers nothing while it reads new records. For this time its tenants keep their places, because a slow
+ * tenant would otherwise gain one at each such moment.
+ */
+const resumesWithinMs = 50
 
 export class PriorityOrder implements DeliveryOrder {
   readonly #reads: JobReads
   #reading: Promise<ErrorCode | undefined> | undefined
   #isStopped = false
+  /** When it last had jobs for a fetch. */
+  #offeredMs = Number.NEGATIVE_INFINITY
 
   /** `key-scan.ts` notes the jobs in `jobs`. */
   constructor(
@@ -32,11 +41,21 @@ export class PriorityOrder implements DeliveryOrder {
     return this.jobs.readyUpTo(1) > 0
   }
 
+  get resumesSoon(): boolean {
+    return this.hasReady && this.host.env.clock.monotonicMs() < this.#offeredMs + resumesWithinMs
+  }
+
   waits(batch: StateBatch, keepsTurn: boolean): void {
     this.jobs.place(batch, keepsTurn)
   }
 
-  acquiring(): void {}
+  acquiring({ first, last }: Run): void {
+    this.jobs.setRunning(first, last, true)
+  }
+
+  unlocked({ first, last }: Run): void {
+    this.jobs.setRunning(first, last, false)
+  }
 
   recalled(offset: Offset): void {
     this.jobs.take(offset)
@@ -52,13 +71,18 @@ export class PriorityOrder implements DeliveryOrder {
 
   unseen(): number {
     const allowed = this.host.allowance().jobs
-    return allowed > 0 ? this.jobs.readyUpTo(allowed) : 0
+    const count = allowed > 0 ? this.jobs.readyUpTo(allowed) : 0
+    if (count > 0) this.#offeredMs = this.host.env.clock.monotonicMs()
+    return count
   }
 
-  prepare({ maxRecords }: Wanted): Promise<ErrorCode | undefined> | undefined {
-    const offsets = this.jobs.upcoming(Math.min(maxRecords, this.unseen()))
-    if (offsets.every((offset) => this.#reads.has(offset))) return undefined
-    this.#reading ??= this.#reads.read(offsets, this.jobs.turns).finally(() => {
+  levels(): Iterator<ReadyLevel, undefined> {
+    return this.jobs.levels()
+  }
+
+  prepare({ chosen = [] }: Wanted): Promise<ErrorCode | undefined> | undefined {
+    if (chosen.every((offset) => this.#reads.has(offset))) return undefined
+    this.#reading ??= this.#reads.read(chosen, this.jobs.turns).finally(() => {
       this.#reading = undefined
       if (this.#isStopped) this.#reads.clear()
     })
@@ -73,7 +97,7 @@ export class PriorityOrder implements DeliveryOrder {
     const acquisition = new Acquisition(this.loaded.window, demand, settings, lock)
     const batches = new Map<Offset, Buffer>()
     let bytes = 0
-    for (const offset of this.jobs.upcoming(demand.maxRecords)) {
+    for (const offset of demand.chosen?.slice(0, demand.maxRecords) ?? []) {
       const batch = this.#reads.batchOf(offset)
       bytes += batch?.length ?? 0
       if (batch === undefined || (bytes > maxBytes && !(isFirst && batches.size === 0))) break

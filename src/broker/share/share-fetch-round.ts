@@ -1,18 +1,20 @@
 /**
  * Acquires records for one ShareFetch request, and waits for them if there are none.
  *
- * Partitions take turns in being first. A waiting fetch is woken alone and then wakes the next one, so a new record
- * costs the same with any number of members.
+ * Partitions take turns in being first. With priorities, `job-choice.ts` chooses among the jobs of all partitions. A
+ * waiting fetch is woken alone and then wakes the next one, so a new record costs the same with any number of members.
  */
+import type { Offset } from "../../core/base/ids.js"
 import type { Timer } from "../../core/env/env.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { RequestOf } from "../../core/protocol/message.js"
-import type { shareFetch } from "../../core/protocol/messages/share-fetch.js"
+import type { shareFetch, TenantReport } from "../../core/protocol/messages/share-fetch.js"
 import type { Access } from "../requests/access/access.js"
 import type { Services } from "../requests/services.js"
 import type { ShareSettings } from "../requests/share-settings.js"
 import { keptChunkBytesMax } from "./chunk-reader.js"
 import type { Refusal } from "./delivery-window.js"
+import { chooseJobs, type JobSource, reportTenants } from "./job-choice.js"
 import type { Delivery, SharePartition, Waiter } from "./share-partition.js"
 import type { SessionPartition } from "./session-partitions.js"
 import type { ShareSession } from "./share-sessions.js"
@@ -24,9 +26,14 @@ export interface FetchTarget {
   delivery: Delivery | undefined
 }
 
+/** The partitions that a fetch uses, with their chosen jobs. */
+type Chosen = Map<FetchTarget, Offset[]>
+
 const recordLimitMode = 1
 /** The pause of a fetch that does not take the records that exist: they are too few, or cannot be read now. */
 const lookAgainMs = 50
+/** The wait of a fetch that leaves all its places free. Its worker may ask again at once. */
+const yieldedMs = 2
 /** Partitions that one fetch reads at the same time. */
 const readsMax = 32
 
@@ -64,7 +71,7 @@ export class ShareFetchRound implements Waiter {
       }
       const shared = shares.load(session.groupId, partition)
       if (entry.mustReport) shared.verify()
-      if (entry.mustReport || shared.unseen(settings) > 0) this.#serve(entry, shared)
+      if (entry.mustReport || shared.unseen(settings) > 0 || shared.resumesSoon) this.#serve(entry, shared)
       else entry.rest(shared)
     }
   }
@@ -105,6 +112,14 @@ export class ShareFetchRound implements Waiter {
     for (const { delivery } of this.#targets) delivery?.startLock()
   }
 
+  /** For the response. Empty unless the worker asks for it in a queue with priorities. */
+  tenants(): TenantReport[] {
+    const settings = this.services.shareSettings(this.session.groupId)
+    if (!this.request.wantsTenants || !settings.rules?.hasPriorities) return []
+    const running = this.services.shares.tenantsOf(this.session.groupId)
+    return reportTenants(this.#sources(settings), running, this.request.otherTenants)
+  }
+
   wake(): void {
     if (this.#wake === undefined) return
     for (const { shared } of this.#targets) shared?.waiters.delete(this)
@@ -118,13 +133,20 @@ export class ShareFetchRound implements Waiter {
     const deadlineMs = clock.monotonicMs() + this.request.maxWaitMs
     const served = this.#served
     for (;;) {
-      const settings = this.services.shareSettings(this.session.groupId)
-      const reads = this.#prepare(served, settings)
+      let settings = this.services.shareSettings(this.session.groupId)
+      let chosen = this.#choose(settings)
+      const reads = this.#prepare(chosen?.keys() ?? served, chosen, settings)
       const readsWork = reads.length === 0 || (await Promise.all(reads)).every(Boolean)
       if (this.#isInterrupted) return
+      // A partition that cannot be read would be chosen by each fetch, and keep all others out.
+      if (chosen !== undefined && !readsWork) continue
+      if (reads.length > 0) {
+        settings = this.services.shareSettings(this.session.groupId)
+        chosen = this.#choose(settings)
+      }
       const leftMs = deadlineMs - clock.monotonicMs()
       const mustWait = leftMs > 0 && this.#minBytes > 1 && this.#preparedBytes(served, settings) < this.#minBytes
-      const outcome = mustWait ? "none" : this.#acquire(served, settings)
+      const outcome = mustWait ? "none" : this.#acquire(chosen?.keys() ?? served, chosen, settings)
       let hasFailed = false
       for (const target of served) {
         target.refusal ??= target.shared!.droppedFor
@@ -132,7 +154,11 @@ export class ShareFetchRound implements Waiter {
       }
       if (outcome === "acquired" || hasFailed || leftMs <= 0) return
       if (served.every(({ shared }) => shared!.unseen(settings) === 0)) await this.#wait(leftMs, true)
-      else if (outcome === "skipped" || (readsWork && !mustWait)) await new Promise<void>((go) => timers.soon(go))
+      else if (chosen?.size === 0) {
+        // The places are due to jobs that this fetch cannot get, or no partition can be read.
+        this.#offer()
+        return this.#wait(Math.min(leftMs, this.#unreadable.size > 0 ? lookAgainMs : yieldedMs), false)
+      } else if (outcome === "skipped" || (readsWork && !mustWait)) await new Promise<void>((go) => timers.soon(go))
       else {
         this.#offer()
         await this.#wait(Math.min(leftMs, lookAgainMs), false)
@@ -141,12 +167,33 @@ export class ShareFetchRound implements Waiter {
     }
   }
 
+  #sources(settings: ShareSettings): JobSource<FetchTarget>[] {
+    return this.#served.flatMap((owner) => {
+      if (owner.refusal !== undefined || this.#unreadable.has(owner)) return []
+      const shared = owner.shared!
+      const jobsMax = shared.unseen(settings)
+      const levels = jobsMax > 0 || shared.resumesSoon ? shared.levels() : undefined
+      return levels === undefined ? [] : { owner, jobsMax, levels }
+    })
+  }
+
+  /** The partition with the first job comes first. Undefined: the group has no priorities. */
+  #choose(settings: ShareSettings): Chosen | undefined {
+    if (!settings.rules?.hasPriorities) return undefined
+    const { maxRecords, otherTenants } = this.request
+    const running = this.services.shares.tenantsOf(this.session.groupId)
+    const chosen: Chosen = new Map()
+    for (const { owner, offset } of chooseJobs(this.#sources(settings), maxRecords, running, otherTenants))
+      chosen.getOrInsert(owner, []).push(offset)
+    return chosen
+  }
+
   /** Starts the reads that the request needs. Each resolves with false if it has found nothing. */
-  #prepare(served: readonly FetchTarget[], settings: ShareSettings): Promise<boolean>[] {
+  #prepare(targets: Iterable<FetchTarget>, chosen: Chosen | undefined, settings: ShareSettings): Promise<boolean>[] {
     const wanted = new Map<FetchTarget, number>()
     let records = this.request.maxRecords
-    for (const target of served) {
-      const unseen = target.shared!.unseen(settings)
+    for (const target of targets) {
+      const unseen = chosen?.get(target)!.length ?? target.shared!.unseen(settings)
       if (unseen === 0) continue
       wanted.set(target, records)
       if (!this.#unreadable.has(target)) records -= unseen
@@ -157,11 +204,13 @@ export class ShareFetchRound implements Waiter {
     const maxBytes = Math.ceil(Math.min(this.#maxBytes, keptChunkBytesMax) / wanted.size)
     return [...wanted].flatMap(
       ([target, maxRecords]) =>
-        target.shared!.prepare({ maxRecords, maxBytes, minBytes: this.#minBytes }, settings)?.then((errorCode) => {
-          if (errorCode === Errors.NONE) this.#unreadable.add(target)
-          else if (errorCode !== undefined) target.refusal = { errorCode, errorMessage: null }
-          return errorCode === undefined
-        }) ?? [],
+        target
+          .shared!.prepare({ maxRecords, maxBytes, minBytes: this.#minBytes, chosen: chosen?.get(target) }, settings)
+          ?.then((errorCode) => {
+            if (errorCode === Errors.NONE) this.#unreadable.add(target)
+            else if (errorCode !== undefined) target.refusal = { errorCode, errorMessage: null }
+            return errorCode === undefined
+          }) ?? [],
     )
   }
 
@@ -172,15 +221,24 @@ export class ShareFetchRound implements Waiter {
   }
 
   /** `skipped`: there were only records that are not delivered, such as aborted or delayed ones. */
-  #acquire(served: readonly FetchTarget[], settings: ShareSettings): "acquired" | "skipped" | "none" {
+  #acquire(
+    targets: Iterable<FetchTarget>,
+    chosen: Chosen | undefined,
+    settings: ShareSettings,
+  ): "acquired" | "skipped" | "none" {
     const { batchSize, shareAcquireMode } = this.request
     let { maxRecords } = this.request
     let maxBytes = this.#maxBytes
     let outcome: "acquired" | "skipped" | "none" = "none"
-    for (const target of served) {
+    for (const target of targets) {
       if (maxRecords <= 0 || maxBytes <= 0) break
       if (target.refusal !== undefined) continue
-      const demand = { maxRecords, batchSize, isStrict: shareAcquireMode === recordLimitMode }
+      const demand = {
+        maxRecords,
+        batchSize,
+        isStrict: shareAcquireMode === recordLimitMode,
+        chosen: chosen?.get(target),
+      }
       const room = { maxBytes, isFirst: outcome !== "acquired" }
       const delivery = target.shared!.acquire(this.session, demand, room, settings)
       if (delivery === undefined) continue

@@ -26,12 +26,14 @@ import {
   type StateChanges,
 } from "./delivery-window.js"
 import { RuleKeeper, type RulesHost } from "./rule-keeper.js"
+import type { RunningTenants } from "./running-tenants.js"
 import { newLock } from "./runs.js"
 import type { ShareKey, ShareStateClient } from "./state-client.js"
 import { notLeading, refusalOf, StateWriter, type Stored } from "./state-writer.js"
 import { acknowledgeRanges, checkJob, type SettledJob, settleJob } from "./acknowledgements.js"
 import { DeadJobs } from "./dead-jobs.js"
 import { JobCensus } from "./job-census.js"
+import type { ReadyLevel } from "./job-choice.js"
 import { JobEndings } from "./job-endings.js"
 import type { LetterWriter } from "./letter-contract.js"
 import type { LoadedPartition } from "./loaded-partition.js"
@@ -109,6 +111,8 @@ export class SharePartition implements AdvanceListener {
     private readonly home: SharePartitionHome,
     readonly key: ShareKey,
     readonly partition: Partition,
+    /** The same for all partitions of the group on this broker. */
+    readonly tenants: RunningTenants,
     /** Not called if the group has no state in this partition. */
     private readonly counts: () => DeliveryCounts,
     private readonly onDropped: () => void,
@@ -195,6 +199,7 @@ export class SharePartition implements AdvanceListener {
     const host: RulesHost = {
       keys: home.keys,
       orderedJobs: home.orderedJobs,
+      tenants: this.tenants,
       onCancelled: (offset) => endings.cancelled(offset),
       failure: () => endings.failure,
       onBroken: home.onBroken,
@@ -301,7 +306,11 @@ export class SharePartition implements AdvanceListener {
     this.waiters.values().next().value?.wake()
   }
 
-  /** See `DeliveryOrder`, also for the next three methods. */
+  /** See `DeliveryOrder`, also for the methods that follow. */
+  get resumesSoon(): boolean {
+    return this.#droppedFor === undefined && this.window?.order.resumesSoon === true
+  }
+
   unseen(settings: ShareSettings): number {
     const loaded = this.#loaded
     if (loaded === undefined || this.#droppedFor !== undefined) return 0
@@ -309,6 +318,10 @@ export class SharePartition implements AdvanceListener {
     // A change of the settings replaces the order.
     void loaded.keeper.catchUp()
     return loaded.window.order.unseen(settings)
+  }
+
+  levels(): Iterator<ReadyLevel, undefined> | undefined {
+    return this.window!.order.levels()
   }
 
   prepare(wanted: Wanted, settings: ShareSettings): Promise<ErrorCode | undefined> | undefined {

@@ -35,6 +35,7 @@ import { findJobs, type JobAnswers, type JobQuestion } from "./job-states.js"
 import type { LetterWriter } from "./letter-contract.js"
 import type { SessionChange } from "./lock-ends.js"
 import type { OutcomeStore } from "./outcome-contract.js"
+import { RunningTenants } from "./running-tenants.js"
 import { notLeading, refusalOf } from "./state-writer.js"
 
 export interface SharePartitionsOptions {
@@ -106,6 +107,11 @@ export class SharePartitions {
     return this.#groups.get(groupId)?.get(partitionKey(topicId, partition))
   }
 
+  /** The partitions of a group share it for as long as one of them is loaded. */
+  tenantsOf(groupId: string): RunningTenants {
+    return this.#groups.get(groupId)?.values().next().value?.tenants ?? new RunningTenants()
+  }
+
   load(groupId: string, partition: Partition): SharePartition {
     const known = this.loaded(groupId, partition)
     if (known !== undefined) return known
@@ -113,7 +119,9 @@ export class SharePartitions {
     const key = partitionKey(topicId, index)
     const group = this.#groups.get(groupId) ?? new Map<string, SharePartition>()
     const counts = () => this.#counted.of({ groupId, topicId, partition: index }, topic)
-    const created = new SharePartition(this.#home, { groupId, topicId, partition: index }, partition, counts, () => {
+    const tenants = this.tenantsOf(groupId)
+    const shareKey = { groupId, topicId, partition: index }
+    const created = new SharePartition(this.#home, shareKey, partition, tenants, counts, () => {
       group.delete(key)
       if (group.size === 0) this.#groups.delete(groupId)
     })

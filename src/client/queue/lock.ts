@@ -4,6 +4,7 @@
  * Invariant: a lock gets at most one final acknowledgement, and each listener of an acknowledgement is called once.
  */
 import { Errors } from "../../core/protocol/errors.js"
+import { noTenant, type TenantId } from "../../core/protocol/job-headers.js"
 import { BrokerError, ClientError } from "../errors.js"
 import type { SharePartition } from "./share-partition.js"
 
@@ -59,6 +60,7 @@ export class Lock {
   mayLinger = false
   /** The attempt before this delivery has ended without a result. Only the broker of a queue reports it. */
   wasInterrupted = false
+  tenantId: TenantId = noTenant
   /** The acknowledgement that is not sent yet. */
   queued: Ack | undefined
   listeners: AckListener[] | undefined

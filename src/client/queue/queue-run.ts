@@ -158,7 +158,8 @@ export class QueueRun implements Taker {
   }
 
   get ahead(): number {
-    return this.#gate.mayHoldMore && !this.#stopping.signal.aborted ? this.#ahead.count : 0
+    if (!this.#gate.mayHoldMore || this.#stopping.signal.aborted) return 0
+    return this.#ahead.countAt(this.parts.env.clock.monotonicMs(), this.#jobs.oldest?.startedMs)
   }
 
   get isStopping(): boolean {
@@ -400,9 +401,7 @@ export class QueueRun implements Taker {
 
   #free(job: Job): void {
     this.#jobs.remove(job)
-    // A worker that fetched ahead would take even more of the jobs that only others can decode.
-    const durationMs = job.isDeclined ? Number.POSITIVE_INFINITY : this.parts.env.clock.monotonicMs() - job.startedMs
-    this.#ahead.ended(job.first.lock, durationMs)
+    this.#ahead.ended(job, this.parts.env.clock.monotonicMs())
     this.#gate.ended(job.first)
   }
 }

@@ -93,6 +93,10 @@ export class RunningJobs {
   readonly #results = new Map<string, Result>()
   #reportBytes = 0
 
+  get oldest(): Job | undefined {
+    return this.all.values().next().value
+  }
+
   add(job: Job): void {
     this.all.add(job)
     this.#byKey.set(job.key, job)

@@ -7,7 +7,8 @@
  */
 import type { Env, Timer } from "../../core/env/env.js"
 import { type Deferred, deferred, within } from "../../core/env/waiting.js"
-import { isForOtherGroup, priorityHeader, tenantHeader } from "../../core/protocol/job-headers.js"
+import { isForOtherGroup, priorityHeader, tenantHeader, tenantIdOf } from "../../core/protocol/job-headers.js"
+import type { TenantReport } from "../../core/protocol/messages/share-fetch.js"
 import { notBeforeHeader, parseNotBefore } from "../../core/protocol/not-before.js"
 import { contentBytesOf } from "../../core/protocol/record-outline.js"
 import type { Cluster } from "../cluster/cluster.js"
@@ -28,8 +29,9 @@ import { jobOf } from "./retry-topics.js"
 import { Routes } from "./routes.js"
 import { ShareMembership } from "./share-membership.js"
 import type { SharePartition } from "./share-partition.js"
-import type { SessionHost } from "./share-session.js"
+import type { SessionHost, ShareSession } from "./share-session.js"
 import { inStartOrder } from "./start-order.js"
+import { TenantReports } from "./tenant-reports.js"
 
 export interface MemberOptions {
   readonly group: string
@@ -78,6 +80,7 @@ export class ShareMember implements SessionHost, KeeperHost {
   readonly keeper = new LockKeeper(this)
   readonly detached: DetachedLocks = new DetachedLocks(this)
   readonly routes: Routes
+  readonly reports = new TenantReports()
   /** In the order in which they get records. */
   readonly takers = new Set<Taker>()
   /** The retry topics that the member may read. Set before it joins. */
@@ -191,8 +194,19 @@ export class ShareMember implements SessionHost, KeeperHost {
     for (const [isSo, { resolve }] of this.#awaited) if (isSo() && this.#awaited.delete(isSo)) resolve()
   }
 
+  get #fetchesAhead(): boolean {
+    return [...this.takers].some(({ ahead = 0 }) => ahead > 0)
+  }
+
+  otherTenants(session: ShareSession, nowMs: number): TenantReport[] | undefined {
+    const { fetching } = this.routes
+    if (fetching.length <= 1) return undefined
+    // While all jobs are quick, no tenant keeps a place for long, and full fetches matter more.
+    return this.#fetchesAhead ? [] : this.reports.forFetchOf(session, fetching, nowMs)
+  }
+
   #followAhead(nowMs: number): void {
-    const waits = this.#ready.length > 0 && [...this.takers].some(({ ahead = 0 }) => ahead > 0)
+    const waits = this.#ready.length > 0 && this.#fetchesAhead
     this.#aheadUntilMs = waits ? this.#aheadUntilMs || nowMs + aheadMsMax : 0
   }
 
@@ -212,6 +226,10 @@ export class ShareMember implements SessionHost, KeeperHost {
     const isSatisfied = wanted === 0
     // Sessions that have lost their partitions can still have a fetch in flight.
     for (const { assignedCount, asked = 0 } of routes.all) if (assignedCount === 0) wanted -= asked
+    const needsReports = wanted > 0 && hasBacklog && routes.fetching.length > 1 && !this.#fetchesAhead
+    const reportedMs = needsReports ? this.reports.renew(routes.fetching, nowMs) : 0
+    // The acknowledgements share the next fetch.
+    if (reportedMs > nowMs) return reportedMs
     const turnAtMs = planFetches(routes.fetching, wanted, this.waits, Math.max(0, untilMs - nowMs), nowMs)
     if (opensSessions) for (const session of routes.fetching) session.open(nowMs)
     let dueMs = Math.min(turnAtMs, this.#releaseUnclaimed(nowMs))
@@ -271,6 +289,7 @@ export class ShareMember implements SessionHost, KeeperHost {
         const record = isRetryTopic && error === undefined ? jobOf(groupId, stored) : stored
         if (record === undefined || isForOtherGroup(stored, groupId)) return lock.acknowledge(Ack.accept)
         records++
+        lock.tenantId = tenantIdOf(record)
         if (this.onPriority !== undefined && record.headers.some(isRank)) {
           this.onPriority()
           this.onPriority = undefined

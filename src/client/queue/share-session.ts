@@ -11,7 +11,7 @@ import { type PeerAnswer, PeerError } from "../../core/net/peer.js"
 import { Errors, errorByCode } from "../../core/protocol/errors.js"
 import type { ResponseOf } from "../../core/protocol/message.js"
 import { shareAcknowledge } from "../../core/protocol/messages/share-acknowledge.js"
-import { shareFetch } from "../../core/protocol/messages/share-fetch.js"
+import { shareFetch, type TenantReport } from "../../core/protocol/messages/share-fetch.js"
 import { nextSessionEpoch } from "../../core/protocol/session-epochs.js"
 import { inBackground } from "../background.js"
 import type { Cluster } from "../cluster/cluster.js"
@@ -21,9 +21,10 @@ import { BrokerError, ClientError } from "../errors.js"
 import type { AcquiredRange } from "./acquired-records.js"
 import type { DetachedLocks } from "./detached-locks.js"
 import type { FetchWaits } from "./fetch-plan.js"
-import { Ack } from "./lock.js"
+import { Ack, type Lock } from "./lock.js"
 import { noShareGroups } from "./share-membership.js"
 import { type AcknowledgementBatch, leaderErrors, SharePartition } from "./share-partition.js"
+import type { TenantReports } from "./tenant-reports.js"
 
 export interface SessionHost {
   readonly env: Env
@@ -35,6 +36,9 @@ export interface SessionHost {
   /** How long Ottla's broker keeps the locks of a queue after the connection has closed. */
   readonly keepLocksMs: number
   readonly detached: DetachedLocks
+  readonly reports: TenantReports
+  /** What other brokers have reported. Undefined: the member fetches from no other broker. */
+  otherTenants(session: ShareSession, nowMs: number): TenantReport[] | undefined
   /** The bytes may be kept. `sinceMs`: the locks have not begun before this time. */
   acquired(partition: SharePartition, bytes: Buffer, ranges: readonly AcquiredRange[], sinceMs: number): void
   /** Duration of new and renewed locks, as the brokers have reported it. */
@@ -63,13 +67,13 @@ const keyOf = (topicId: Uuid, index: number): string => `${topicId}/${index}`
 export class ShareSession {
   /** The number of records that the fetch in flight may acquire. Undefined: there is no such fetch. */
   asked: number | undefined
-  /** The last fetch has got as many records as it has asked for, so there are probably more. */
+  /** The last fetch has got all records that it has asked for, or all that were due. So there are probably more. */
   isFull = false
   /** When the last fetch for records was sent. */
   fetchedMs = Number.NEGATIVE_INFINITY
   /** When the last fetch was sent that has found neither a record nor an error. */
   emptyMs = Number.NEGATIVE_INFINITY
-  /** Number of fetches for records that have ended. */
+  /** Number of fetches for records that have ended, except those that have left all places to other brokers. */
   fetches = 0
   /** No fetch is sent before this time. */
   fetchAtMs = 0
@@ -147,6 +151,10 @@ export class ShareSession {
     this.#run(this.#fetch(maxRecords, waitMs, nowMs))
   }
 
+  askForReport(nowMs: number): void {
+    this.#run(this.#fetch(0, 0, nowMs, false))
+  }
+
   /** The broker has responded to the first fetch of the session. */
   get isOpen(): boolean {
     return this.#epoch > openingEpoch + 1 || (this.#epoch !== openingEpoch && this.asked === undefined)
@@ -184,11 +192,12 @@ export class ShareSession {
     )
   }
 
-  async #fetch(maxRecords: number, waitMs: number, nowMs: number): Promise<void> {
+  async #fetch(maxRecords: number, waitMs: number, nowMs: number, mayAcknowledge = true): Promise<void> {
     const { group: groupId, memberId, maxBytes, cluster } = this.host
     const opens = this.#epoch === openingEpoch
     if (opens) this.#connect()
-    const acknowledged: Listed = opens || nowMs < this.acknowledgeAtMs ? new Map() : this.#takeAcknowledgements()
+    const acknowledged: Listed =
+      opens || !mayAcknowledge || nowMs < this.acknowledgeAtMs ? new Map() : this.#takeAcknowledgements()
     const listed: Listed = new Map(acknowledged)
     const forgotten: Listed = new Map()
     for (const partition of opens ? this.partitions.values() : this.#changed) {
@@ -200,10 +209,15 @@ export class ShareSession {
     this.#changed.clear()
     const wantedMs = opens && maxRecords > 0 ? Math.max(waitMs, this.host.waits.openingMs) : waitMs
     const maxWaitMs = acknowledged.size > 0 ? 0 : Math.min(wantedMs, this.#waitMsMax(nowMs))
+    const otherTenants = this.host.otherTenants(this, nowMs)
     const request = {
       ...{ groupId, memberId, shareSessionEpoch: this.#nextEpoch(), maxWaitMs, minBytes: 1, maxBytes, maxRecords },
       ...{ batchSize: maxRecords, shareAcquireMode: recordLimitMode, isRenewAck: false, topics: topicsOf(listed) },
-      keepLocksMs: this.host.keepLocksMs,
+      ...{
+        keepLocksMs: this.host.keepLocksMs,
+        wantsTenants: otherTenants !== undefined,
+        otherTenants: otherTenants ?? [],
+      },
       forgottenTopicsData: topicsOf(forgotten).map(({ topicId, partitions }) => ({
         topicId,
         partitions: partitions.map(({ partitionIndex }) => partitionIndex),
@@ -220,17 +234,30 @@ export class ShareSession {
       if (answer.version < versionMin) throw new PeerError("unsupported", "it has only version 1 of ShareFetch")
     } catch (error) {
       this.isFull = false
+      if (maxRecords > 0) this.fetches++
+      this.#reported([])
       return this.#disconnected(error, acknowledged)
     } finally {
       this.asked = undefined
-      if (maxRecords > 0) this.fetches++
     }
     const count = this.#isAccepted(answer.response, acknowledged) ? this.#take(answer.response, acknowledged, nowMs) : 0
     if (opens && this.isOpen) this.host.detached.claimAll()
-    if (maxRecords > 0) this.isFull = count >= maxRecords
-    if (maxRecords > 0 && count === 0 && this.fetchAtMs <= nowMs) this.emptyMs = nowMs
+    const { tenants } = answer.response
+    this.#reported(this.fetchAtMs > nowMs ? [] : tenants)
+    const hasReady = tenants.some(({ isReady }) => isReady)
+    if (maxRecords > 0) this.isFull = count >= maxRecords || (count > 0 && hasReady)
+    if (maxRecords > 0 && (count > 0 || !hasReady)) this.fetches++
+    if (maxRecords > 0 && count === 0 && !hasReady && this.fetchAtMs <= nowMs) this.emptyMs = nowMs
     if (count === 0) answer.release()
     else this.#acquiredMs = this.host.env.clock.monotonicMs()
+  }
+
+  #reported(tenants: readonly TenantReport[]): void {
+    const held: Lock[] = []
+    // The broker has not counted a job whose result is on its way.
+    if (tenants.length > 0)
+      for (const { locks } of this.#locked) for (const lock of locks.values()) if (!lock.awaitsResult) held.push(lock)
+    this.host.reports.set(this, tenants, held, this.host.env.clock.monotonicMs())
   }
 
   readonly #hasMoved = (): Promise<boolean> => {

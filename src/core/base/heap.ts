@@ -24,6 +24,21 @@ export class Heap<Item extends Ranked> {
     item.heapIndex = -1
   }
 
+  /** The items from the lowest rank on. The heap must not change meanwhile. */
+  *ascending(): Generator<Item, undefined> {
+    const frontier = new Heap<Ranked & { readonly at: number }>()
+    const reach = (at: number): void => {
+      if (at < this.#items.length) frontier.add({ at, rank: this.#items[at]!.rank, heapIndex: -1 })
+    }
+    reach(0)
+    for (let next = frontier.first; next !== undefined; next = frontier.first) {
+      yield this.#items[next.at]!
+      frontier.remove(next)
+      reach(2 * next.at + 1)
+      reach(2 * next.at + 2)
+    }
+  }
+
   /** Moves the free place `at` up or down until the item fits into it. */
   #place(item: Item, at: number): void {
     const items = this.#items

@@ -20,6 +20,11 @@ export class Ring<Item extends Linked<Item>> {
     this.size++
   }
 
+  /** From the first item on. The ring must not change meanwhile. */
+  *items(): Generator<Item, undefined> {
+    for (let item = this.first, left = this.size; left > 0; item = item!.next, left--) yield item!
+  }
+
   remove(item: Item): void {
     item.previous!.next = item.next
     item.next!.previous = item.previous

@@ -1,4 +1,5 @@
 /** Names and reads the headers with the priority, the tenant, the first place and the only group of a job. */
+import { murmur2 } from "../base/murmur2.js"
 import type { RecordHeader } from "./record-batch.js"
 
 export const priorityHeader = "ottla-priority"
@@ -27,6 +28,16 @@ export function priorityOf(job: Job): number {
 
 /** Empty without the header. */
 export const tenantOf = (job: Job): string => headerOf(job, tenantHeader)?.toString("utf8", 0, tenantBytesMax) ?? ""
+
+/** A hash of a tenant, by which brokers and workers count its running jobs. Tenants with equal hashes count as one. */
+export type TenantId = number
+
+export const noTenant: TenantId = 0
+
+export function tenantIdOf(job: Job): TenantId {
+  const name = headerOf(job, tenantHeader)
+  return name?.length ? murmur2(name, Math.min(name.length, tenantBytesMax)) : noTenant
+}
 
 export interface Place {
   readonly topic: string

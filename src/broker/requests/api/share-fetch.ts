@@ -79,7 +79,7 @@ async function respond(services: Services, request: Request, context: RequestCon
     answer.acknowledgeErrorMessage = refusal.errorMessage
   }
   const isQueue = session.keepLocksMs > 0 && services.shareSettings(member.groupId).queue !== undefined
-  return { ...answers.fields(member.groupId), isQueue }
+  return { ...answers.fields(member.groupId), isQueue, tenants: round?.tenants() ?? [] }
 }
 
 /** The longest wait before a session is refused. */

@@ -4,8 +4,21 @@
  * New in v2: the member can renew the lock of a record (KIP-1222), and says whether the number of records is a strict
  * limit (KIP-1206).
  */
-import { array, bool, int16, int32, int64, int8, records, string, struct, uuid } from "../field.js"
+import { array, bool, int16, int32, int64, int8, records, string, struct, uuid, type ValueOf } from "../field.js"
 import { api } from "../message.js"
+
+/** What one broker has of a tenant, in a queue with priorities. */
+const tenantReport = {
+  // see `tenantIdOf`
+  tenantId: int32(),
+  // its jobs that workers have
+  running: int32(),
+  // it is among the tenants whose jobs the broker would deliver next, and these jobs have this priority
+  isReady: bool(),
+  priority: int64(),
+}
+
+export type TenantReport = ValueOf<typeof tenantReport>
 
 export const shareFetch = api({
   name: "ShareFetch",
@@ -35,6 +48,9 @@ export const shareFetch = api({
     // Above 0 only from Ottla's workers. In a queue their locks stay this long after the connection has closed, and
     // their batches have only the acquired records.
     keepLocksMs: int32({ taggedVersions: "0+", tag: 10_000, default: 0 }),
+    // Only from Ottla's workers that fetch from several brokers. They pass on what the other brokers have reported.
+    wantsTenants: bool({ taggedVersions: "0+", tag: 10_001, default: false }),
+    otherTenants: array(tenantReport, { taggedVersions: "0+", tag: 10_002 }),
   },
   response: {
     throttleTimeMs: int32(),
@@ -71,5 +87,7 @@ export const shareFetch = api({
     }),
     // only for a request with keepLocksMs: the group is a queue, and this broker has SettleJobs
     isQueue: bool({ taggedVersions: "0+", tag: 10_000, default: false }),
+    // only for a request with wantsTenants: the busiest tenants and the next ones, after this fetch
+    tenants: array(tenantReport, { taggedVersions: "0+", tag: 10_001 }),
   },
 })
