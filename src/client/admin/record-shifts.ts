@@ -5,7 +5,6 @@
  * It decodes only a batch with gaps in which a count begins or ends.
  */
 import { MalformedError } from "../../core/base/reader.js"
-import { backoffMs } from "../../core/env/waiting.js"
 import { AbortedTransactions } from "../../core/protocol/aborted-transactions.js"
 import {
   batchBaseOffset,
@@ -16,9 +15,9 @@ import {
 } from "../../core/protocol/batch-header.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { batchesIn, hasValidChecksum, recordsOf } from "../../core/protocol/record-batch.js"
-import { batchesAt, type ReadBatches, withheldMsMax, withheldPauseMs } from "../cluster/batch-reads.js"
+import { type ReadBatches, readInRounds } from "../cluster/batch-reads.js"
 import { nameOf, type Routing, type TopicPartition } from "../cluster/routing.js"
-import { BrokerError, type ClientError, TimeoutError } from "../errors.js"
+import { BrokerError, type ClientError } from "../errors.js"
 import { listOffsets } from "./records.js"
 
 export interface Shift extends TopicPartition {
@@ -50,7 +49,6 @@ interface Tally extends Shifted {
   readonly stored: number
 }
 
-const readBytes = { first: 16 << 10, max: 4 << 20 }
 /** What one step back may read in addition to the missing records and to the work of the steps before. */
 const spareRecordsMax = 1000
 
@@ -169,33 +167,20 @@ export async function shiftByRecords(
   shifts: readonly Shift[],
   { readCommitted }: Pick<CountRules, "readCommitted">,
 ): Promise<Shifted[]> {
-  const { clock, recordBytesMax } = routing.cluster.env
-  const rules = { readCommitted, recordBytesMax }
+  const rules = { readCommitted, recordBytesMax: routing.cluster.env.recordBytesMax }
   const walks = shifts.map((shift) => begin(shift, rules))
-  let [partitionMaxBytes, idleRounds, advancedMs] = [readBytes.first, 0, clock.monotonicMs()]
-  for (;;) {
-    const open = walks.flatMap(({ shift: { topic, partition }, step }, index) =>
-      step.done === true ? [] : { topic, partition, offset: step.value, index },
-    )
-    if (open.length === 0) return walks.map(({ step }) => step.value as Shifted)
-    if (clock.monotonicMs() - advancedMs > withheldMsMax)
-      throw new TimeoutError(`${nameOf(open[0]!)}: the broker does not return offset ${open[0]!.offset}`)
-    // A request may name a partition only once.
-    const asked = [...new Map(open.map((place) => [nameOf(place), place])).values()]
-    const call = routing.begin()
-    const outcomes = await batchesAt(routing, asked, { readCommitted, partitionMaxBytes }, call)
-    let wasTooShort = false
-    idleRounds++
-    for (const [at, { index, offset }] of asked.entries()) {
-      const { value, error } = outcomes[at]!
+  await readInRounds(routing, {
+    readCommitted,
+    open: () =>
+      walks.flatMap(({ shift: { topic, partition }, step }, index) =>
+        step.done === true ? [] : { topic, partition, offset: step.value, index },
+      ),
+    async got({ index }, { value, error }) {
       if (error !== undefined) walks[index] = begin(await afterError(routing, walks[index]!.shift, error), rules)
       else walks[index]!.step = walks[index]!.steps.next(value)
       const { step } = walks[index]!
-      if (step.value !== offset) [idleRounds, advancedMs] = [0, clock.monotonicMs()]
-      wasTooShort ||= step.done !== true && step.value > offset
-    }
-    if (wasTooShort) partitionMaxBytes = Math.min(readBytes.max, 4 * partitionMaxBytes)
-    // A range can be read twice in a row.
-    if (idleRounds > 1) await routing.pause(backoffMs(idleRounds - 1, withheldPauseMs.first, withheldPauseMs.max), call)
-  }
+      return step.done === true ? undefined : step.value
+    },
+  })
+  return walks.map(({ step }) => step.value as Shifted)
 }

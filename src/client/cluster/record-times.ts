@@ -6,7 +6,6 @@
  * new enough. That is at most what was stored since the time. A search for committed records also passes aborted ones.
  */
 import { MalformedError } from "../../core/base/reader.js"
-import { backoffMs } from "../../core/env/waiting.js"
 import { AbortedTransactions } from "../../core/protocol/aborted-transactions.js"
 import {
   batchBaseOffset,
@@ -17,9 +16,9 @@ import {
 } from "../../core/protocol/batch-header.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { batchesIn, hasValidChecksum, recordsOf } from "../../core/protocol/record-batch.js"
-import { BrokerError, type ClientError, TimeoutError } from "../errors.js"
-import { batchesAt, type ReadBatches, withheldMsMax, withheldPauseMs } from "./batch-reads.js"
-import { type CallOptions, type ItemOutcome, nameOf, type Routing, type TopicPartition } from "./routing.js"
+import { BrokerError, type ClientError } from "../errors.js"
+import { type ReadBatches, readInRounds } from "./batch-reads.js"
+import type { CallOptions, ItemOutcome, Routing, TopicPartition } from "./routing.js"
 
 export interface TimedOffset {
   /** -1: no record is that new. */
@@ -42,8 +41,6 @@ interface Scan extends TimeSearch {
   result?: ItemOutcome<TimedOffset>
 }
 
-/** Most searches end at their first batch. */
-const readBytes = { first: 16 << 10, max: 4 << 20 }
 const noRecord: TimedOffset = { offset: -1, timestamp: -1, leaderEpoch: -1 }
 
 /** The search ends where it is: without the permission to read, behind a deletion, and at a damaged batch. */
@@ -115,28 +112,16 @@ export async function firstRecordsSince(
 }
 
 /** Reads until each scan has a result. */
-async function finish(routing: Routing, scans: Scan[], readCommitted: boolean, options: CallOptions): Promise<void> {
-  const { clock, recordBytesMax } = routing.cluster.env
-  let [partitionMaxBytes, idleRounds, advancedMs] = [readBytes.first, 0, clock.monotonicMs()]
-  const openScans = (): Scan[] => scans.filter(({ result }) => result === undefined)
-  for (let open = openScans(); open.length > 0; open = openScans()) {
-    // A request may name a partition only once.
-    const asked = [...new Map(open.map((scan) => [nameOf(scan), scan])).values()]
-    const call = routing.begin(options)
-    const outcomes = await batchesAt(routing, asked, { readCommitted, partitionMaxBytes }, call)
-    idleRounds++
-    for (const [index, scan] of asked.entries()) {
-      const [{ value, error }, before] = [outcomes[index]!, scan.offset]
-      const found = value && search(scan, value, recordBytesMax)
+function finish(routing: Routing, scans: Scan[], readCommitted: boolean, options: CallOptions): Promise<void> {
+  return readInRounds(routing, {
+    ...options,
+    readCommitted,
+    open: () => scans.filter(({ result }) => result === undefined),
+    got(scan, { value, error }) {
+      const found = value && search(scan, value, routing.cluster.env.recordBytesMax)
       if (error !== undefined) scan.result = resultOfError(scan, error)
       else if (found !== undefined) scan.result = { value: found }
-      if (scan.result !== undefined || scan.offset > before) [idleRounds, advancedMs] = [0, clock.monotonicMs()]
-    }
-    partitionMaxBytes = Math.min(readBytes.max, 4 * partitionMaxBytes)
-    if (clock.monotonicMs() - advancedMs > withheldMsMax)
-      for (const scan of open)
-        scan.result = { error: new TimeoutError(`${nameOf(scan)}: the broker does not return offset ${scan.offset}`) }
-    else if (idleRounds > 0)
-      await routing.pause(backoffMs(idleRounds, withheldPauseMs.first, withheldPauseMs.max), call)
-  }
+      return scan.result === undefined ? scan.offset : undefined
+    },
+  })
 }
