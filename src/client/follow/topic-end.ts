@@ -4,7 +4,7 @@ import { pause } from "../../core/env/waiting.js"
 import type { TopicView } from "../cluster/cluster.js"
 import { MissingTopics } from "../consumer/missing-topics.js"
 import type { ClientCore } from "../core.js"
-import { type ClientError, ClosedError } from "../errors.js"
+import { BrokerError, type ClientError, ClosedError } from "../errors.js"
 import type { Offsets } from "./offsets.js"
 
 /** How long a follower waits at its start for the brokers, and for its topic. */
@@ -57,7 +57,20 @@ export class TopicEnds {
   }
 
   async #find(topic: string): Promise<TopicEnd> {
-    const { topicId, clusterId, partitions } = await this.#describe(topic)
+    const deadlineMs = this.env.clock.monotonicMs() + startMsMax
+    for (;;) {
+      try {
+        return await this.#endOf(topic, await this.#describe(topic))
+      } catch (error) {
+        // The topic was deleted between the two requests. It may be created again.
+        const isGone = error instanceof BrokerError && error.code === "UNKNOWN_TOPIC_OR_PARTITION"
+        if (!isGone || this.env.clock.monotonicMs() >= deadlineMs) throw error
+      }
+      await pause(this.env.timers, searchPauseMs)
+    }
+  }
+
+  async #endOf(topic: string, { topicId, clusterId, partitions }: TopicView): Promise<TopicEnd> {
     const queries = Array.from(partitions, (_, partition) => ({ topic, partition }))
     const admin = this.client.admin({ timeout: startMsMax })
     const ends = (await admin.listOffsets(queries, { readCommitted: true })).map((end) => {
