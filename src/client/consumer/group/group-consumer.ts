@@ -203,6 +203,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     return {
       storesStarts: () => this.commitsStarts || this.transactional.process !== undefined,
       isInside: () => this.#membership.identity.epoch >= 0 && !this.#assignment.isChanging,
+      readsCommitted: () => this.fetcher.isReadCommitted,
       isKeptOut: () => this.#wait.isKeptOut,
       commit: (starts) => {
         if (this.commitsStarts && starts.length > 0) this.#commits.commitStarts(starts, "debug")

@@ -82,6 +82,18 @@ for (const groupProtocol of ["classic", "consumer"] as const) {
       await t.until("it is ready", () => member.consumer.status.ready)
     }))
 
+  test(`${groupProtocol}: a member that takes over a partition without a commit reads it from its own start`, () =>
+    inGroupWorld({ consumer }, async (t) => {
+      const other = t.member("a", { autoCommit: false })
+      await t.settled([other])
+      const member = t.member("b")
+      await t.until("it is ready", () => member.consumer.status.ready)
+      other.kill()
+      await t.produce(1)
+      await t.passTime(60_000)
+      assert.deepEqual(member.values, ["v0"])
+    }))
+
   test(`${groupProtocol}: a member without partitions starts, and a close ends the wait`, () =>
     inGroupWorld({ consumer }, async (t) => {
       await Promise.all([t.member("a"), t.member("b")].map((each) => each.consumer.storeStarts()))

@@ -22,6 +22,7 @@ export interface StartingMember {
   isInside(): boolean
   /** It waits for other members to join, or to be removed. */
   isKeptOut(): boolean
+  readsCommitted(): boolean
   /** Repeats a commit that has failed. */
   commit(starts: readonly Start[]): Promise<void> | undefined
 }
@@ -30,6 +31,7 @@ export class StartWatch {
   #found: readonly Start[] = []
   #isLookedUp = false
   #isStored = false
+  #knowsOthersEnds = false
   #insideSinceMs: number | undefined
   #timer: Timer | undefined
   #failure: ClientError | undefined
@@ -72,26 +74,34 @@ export class StartWatch {
     // A member is accepted a moment before it takes its partitions, so one without any waits a while.
     const isSettled = isInside && (own.length > 0 || nowMs >= this.#insideSinceMs! + lookAgainMs)
     if (isLookedUp && (isSettled || member.isKeptOut())) {
-      const isOverdue = nowMs >= (this.#insideSinceMs ?? nowMs) + othersMsMax
       this.#isLookedUp = true
-      this.#isStored = storesStarts && this.uncommitted.length === 0 && (isOverdue || !starts.lacksCommitBeside(own))
+      this.#isStored =
+        storesStarts && this.uncommitted.length === 0 && (this.#knowsOthersEnds || !starts.lacksCommitBeside(own))
     }
     if (storesStarts ? this.#isStored : this.#isLookedUp) return void this.#wake()
     this.#timer ??= this.env.timers.after(lookAgainMs, () => inBackground(this.env, "storing starts", this.#retry()))
   }
 
   async #retry(): Promise<void> {
-    const { member, starts } = this
+    const { member } = this
     const mayAsk = (): boolean => this.#failure === undefined && (member.isInside() || member.isKeptOut())
     if (!this.#isStored && member.storesStarts() && mayAsk()) {
       await member.commit(this.uncommitted)
       // The membership reports the errors that last.
-      await starts.readAllCommits(mayAsk).catch((error: unknown) => {
+      await this.#askForOthers(mayAsk).catch((error: unknown) => {
         if (!(error instanceof ClientError)) throw error
       })
     }
     this.#timer = undefined
     this.look()
+  }
+
+  async #askForOthers(mayAsk: () => boolean): Promise<void> {
+    await this.starts.readAllCommits(mayAsk)
+    const nowMs = this.env.clock.monotonicMs()
+    if (this.#knowsOthersEnds || nowMs < (this.#insideSinceMs ?? nowMs) + othersMsMax) return
+    await this.starts.noteEndsBeside(this.processed.all, this.member.readsCommitted())
+    this.#knowsOthersEnds = true
   }
 
   /** Errors: TimeoutError after `maxBlockMs`; that of `end`. */

@@ -1,5 +1,7 @@
 /** Decides where a member starts in a partition, and what its commits must tell the next member for that. */
+import { listOffsets } from "../../admin/records.js"
 import type { Cluster } from "../../cluster/cluster.js"
+import { Routing } from "../../cluster/routing.js"
 import type { Position } from "../../positions/position.js"
 import type { Reset } from "../../options/options.js"
 import type { TopicPartition } from "../record-reader.js"
@@ -43,6 +45,8 @@ export class Starts {
   readonly #givenUp = new Map<string, { readonly life: TopicLife; readonly offset: number }>()
   /** The partitions that this member has seen with a commit, also those of other members. */
   readonly #committed = new Set<string>()
+  /** The ends that other members' partitions without a commit had when this member started. */
+  readonly #othersEnds = new Map<string, { readonly life: TopicLife; readonly offset: number }>()
   #hasReadAll = false
   /** Set while the metadata may be older than the member, and so lack partitions that are older than the group. */
   #refreshed: Promise<void> | undefined
@@ -54,6 +58,7 @@ export class Starts {
     private readonly options: {
       readonly topics: readonly string[]
       readonly from: Reset
+      readonly maxBlockMs: number
       readonly mayRefuseDelays?: boolean
     },
   ) {
@@ -97,14 +102,36 @@ export class Starts {
 
   /** A partition that is not among these would be read from a later end, as far as this member knows. */
   lacksCommitBeside(own: readonly TopicPartition[]): boolean {
+    const isUnknown = (topic: string): boolean =>
+      this.#fromOf(topic) === "latest" && this.cluster.topic(topic) === undefined
+    return this.options.topics.some(isUnknown) || this.#withoutCommitBeside(own).length > 0
+  }
+
+  #withoutCommitBeside(own: readonly TopicPartition[]): TopicPartition[] {
     const ownKeys = new Set(own.map(({ topic, partition }) => partitionKey(topic, partition)))
-    const lacksCommit = (topic: string, partition: number): boolean =>
+    const lacksCommit = ({ topic, partition }: TopicPartition): boolean =>
       !ownKeys.has(partitionKey(topic, partition)) &&
       !this.#committed.has(partitionKey(topic, partition)) &&
       !this.#added.has({ topic, partition })
     return this.options.topics
       .filter((topic) => this.#fromOf(topic) === "latest")
-      .some((topic) => this.cluster.topic(topic)?.partitions.some((_, index) => lacksCommit(topic, index)) ?? true)
+      .flatMap((topic) => this.cluster.topic(topic)?.partitions.map((_, partition) => ({ topic, partition })) ?? [])
+      .filter(lacksCommit)
+  }
+
+  /**
+   * Looks up the ends of the other partitions without a commit. If this member gets one of them, it starts there: the
+   * present owner may be dead. Errors: those of the admin client.
+   */
+  async noteEndsBeside(own: readonly TopicPartition[], readCommitted: boolean): Promise<void> {
+    const { cluster, options } = this
+    const lives = new Map(options.topics.map((topic) => [topic, this.lives.of(topic)]))
+    const routing = new Routing(cluster.env, cluster, options.maxBlockMs)
+    for (const end of await listOffsets(routing, this.#withoutCommitBeside(own), { readCommitted })) {
+      if (end.error !== undefined) throw end.error
+      const { topic, partition, offset } = end
+      this.#othersEnds.set(partitionKey(topic, partition), { life: lives.get(topic)!, offset: Number(offset) })
+    }
   }
 
   /** Reads the commits of all partitions. Errors: those of `GroupOffsets.fetch`. */
@@ -157,7 +184,8 @@ export class Starts {
       // A group that never commits would read all of the partition again after each rebalance.
       const isNew = this.#added.has(each) && (isNoted || givenUpAt === undefined)
       const hasLostCommit = each.offset < 0 && hadCommit[index]! && !life.isSuccessor
-      const first = life.isSuccessor ? "earliest" : from
+      const othersEnd = this.#othersEnds.get(partitionKey(each.topic, each.partition))
+      const first = life.isSuccessor ? "earliest" : othersEnd?.life === life ? othersEnd.offset : from
       return {
         ...each,
         offset: isOverruled ? -1 : each.offset,
