@@ -2,6 +2,8 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { inBrokerWorld } from "../../programs/node/fixtures/broker-world.js"
 import { ClientCore } from "../core.js"
+import { receiveAll, seen } from "./fixtures/scenarios.js"
+import { story } from "./fixtures/story.js"
 
 for (const seed of [0, 1, 2, 3, 4, 5])
   test(`a running worker with from: "earliest" gets the first jobs of a broker whose data was reset (seed ${seed})`, () =>
@@ -30,3 +32,16 @@ for (const seed of [0, 1, 2, 3, 4, 5])
       },
       { seed },
     ))
+
+story("a worker reads a topic that is created again only after it has stored its start", async (world, { broker }) => {
+  await world.create()
+  const queue = world.queue({ from: "earliest" })
+  await queue.ready()
+  await world.client.admin().deleteTopics(["q"])
+  await world.create()
+  await world.send("a")
+  const denied = broker.faults.on({ api: "DefineQueue" }, { close: "request" })
+  assert.deepEqual(await queue.receive({ wait: "3m" }), [])
+  denied.off()
+  assert.deepEqual(seen(await receiveAll(queue, 1)), ["a1"])
+})

@@ -39,7 +39,6 @@ import { checkRules, setsRules, warnOfStoredRules, warnUnlessPriorities } from "
 import { type MemberOptions, ShareMember, type Taker } from "./share-member.js"
 import { noShareGroups } from "./share-membership.js"
 import { storeStartAtEnd } from "./start-at-end.js"
-import { thrownText } from "../thrown-text.js"
 import type { Tracing } from "../tracing/tracing.js"
 import { failed, type Status, starting, stopped, waiting, working } from "../status.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
@@ -304,18 +303,11 @@ export class Queue<R = ConsumerRecord, Result = unknown> implements AsyncDisposa
    * Writes the group's settings and its definition again. If a topic has a new id, the brokers may have lost all
    * their data, and the first fetch would then skip the existing records.
    */
-  async #restoreSettings(): Promise<void> {
-    const { group, maxBlockMs } = this.options
-    const { signal } = this.#ended
-    try {
-      await patiently(this.cluster, maxBlockMs, signal, async () => {
-        await this.#writeSettings()
-        if (!this.isPlainMember) await this.definer.restore()
-      })
-    } catch (error) {
-      const line = "the settings of a queue could not be checked after its topic was created again"
-      if (!signal.aborted) this.env.log.log("warn", line, { groupId: group, error: thrownText(error) })
-    }
+  #restoreSettings(): Promise<void> {
+    return patiently(this.cluster, Number.POSITIVE_INFINITY, this.#ended.signal, async () => {
+      await this.#writeSettings()
+      if (!this.isPlainMember) await this.definer.restore()
+    })
   }
 
   /**

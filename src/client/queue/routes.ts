@@ -1,6 +1,5 @@
 /** Gives each assigned partition of a member to the session with its leader, and reports missing topics. */
-import type { Uuid } from "../../core/base/ids.js"
-import { inBackground } from "../background.js"
+import { type Uuid, zeroUuid } from "../../core/base/ids.js"
 import { MissingTopics } from "../consumer/missing-topics.js"
 import type { TopicPartition } from "../consumer/record-reader.js"
 import type { SharePartition } from "./share-partition.js"
@@ -68,11 +67,16 @@ export class Routes {
     const entry = { topicId, isReady: known === undefined }
     this.#topics.set(topic, entry)
     if (entry.isReady) return true
-    const prepared = this.beforeNewTopic().finally(() => {
+    const prepared = (): void => {
       entry.isReady = true
       this.host.moved()
-    })
-    inBackground(this.host.env, "preparing a queue for a new topic", prepared)
+    }
+    // The next update tries again.
+    const failed = (error: unknown): void => {
+      this.#topics.set(topic, { topicId: zeroUuid, isReady: false })
+      this.host.failed(error)
+    }
+    this.beforeNewTopic().then(prepared, failed)
     return false
   }
 

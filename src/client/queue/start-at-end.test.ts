@@ -61,7 +61,13 @@ plainStory("a partition that is added to a queue does not start at its end", asy
   assert.notEqual((await startsOf(world))[1], 1n)
 })
 
-plainStory("a worker that cannot store the start warns, and works", async (world, { broker }, warnings) => {
+plainStory("a worker that may not store the start is refused", async (world, { broker }) => {
+  await world.create()
+  broker.faults.on({ api: "AlterShareGroupOffsets" }, { error: "GROUP_AUTHORIZATION_FAILED" })
+  await assert.rejects(world.queue(atEnd).ready(), { code: "GROUP_AUTHORIZATION_FAILED" })
+})
+
+plainStory("a worker beside members without a start warns, and works", async (world, { broker }, warnings) => {
   await world.create()
   broker.faults.on({ api: "AlterShareGroupOffsets" }, { error: "NON_EMPTY_GROUP" })
   const queue = world.queue(atEnd)

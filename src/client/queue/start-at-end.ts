@@ -16,7 +16,10 @@ import { readGroupSettings } from "./group-settings.js"
 import { resetSetting } from "./new-queue.js"
 import type { CheckedQueueConfig } from "./options.js"
 
-/** Changes only partitions without a start. Other errors are logged. Errors: retriable ones of the admin client. */
+/**
+ * Changes only partitions without a start. Beside members that have stored none it cannot, and works as they do.
+ * Errors: those of the admin client.
+ */
 export async function storeStartAtEnd(
   { env }: Cluster,
   admin: Admin,
@@ -27,7 +30,9 @@ export async function storeStartAtEnd(
   try {
     await store(admin, config, signal)
   } catch (error) {
-    if (!(error instanceof ClientError) || error.retriable || signal.aborted) throw error
+    // The member reports a group of another kind.
+    if (error instanceof ClientError && error.code === "GROUP_ID_NOT_FOUND") return
+    if (!(error instanceof ClientError) || error.code !== "NON_EMPTY_GROUP") throw error
     const what = "the start of a queue is not stored"
     const harm = "A partition without a finished job skips the jobs that are sent while no worker runs"
     env.log.log("warn", `${what}. ${harm}`, { groupId: config.group, error: error.message })
