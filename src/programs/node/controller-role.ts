@@ -171,7 +171,7 @@ export class ControllerRole {
         bootstrapFeatures.map((value): MetadataRecord => ({ type: "FeatureLevelRecord", value: { ...value } }))),
       ...this.options.initialUsers,
       // Set for the whole cluster from the start, as in Kafka with eligible leader replicas (KIP-966).
-      // A value that nobody has given is only used by Apache Kafka.
+      // Without a value in the settings, Ottla ignores this record. Apache Kafka uses it if it takes over the cluster.
       clusterSetting(
         minInsyncReplicas,
         config.values.get(minInsyncReplicas) ?? `${minIsrFor(automaticMinIsr, quorum.voters.ids.length)}`,
