@@ -37,8 +37,8 @@ export const readersMutants: readonly Mutant[] = [
   one(
     "a group starts at the end of a topic that is created again",
     "client/consumer/group/starts",
-    'life.isSuccessor ? "earliest" : from',
-    "from",
+    'life.isSuccessor ? "earliest" : othersEnd',
+    "othersEnd",
     "recreate",
   ),
   one(
@@ -54,6 +54,13 @@ export const readersMutants: readonly Mutant[] = [
     'from === "earliest" ? earliestTimestamp : latestTimestamp',
     "earliestTimestamp",
     "event stream, latest",
+  ),
+  one(
+    "a running queue starts at the end of a wiped broker",
+    "client/queue/define-queue",
+    "this.#fromStart || this.#hasBegun",
+    "this.#fromStart",
+    "queue, latest",
   ),
   one(
     "a reader takes a wiped broker for a copy",

@@ -1,4 +1,5 @@
 /** Runs a gateway with a query service and a console on the machine of a reader, and calls it. */
+import { ConnectionError } from "../../../src/client/errors.js"
 import { thrownText } from "../../../src/client/thrown-text.js"
 import { ConsoleCaller, loadAllCode } from "../../../src/services/console/fixtures/console-world.js"
 import { GatewayWorld, type Json } from "../../../src/services/gateway/fixtures/gateway-world.js"
@@ -29,7 +30,8 @@ function launcherOf({ env, bootstrap, watch }: Program): Launcher {
       const login = { bootstrap: [bootstrap], security: undefined }
       const streams = { stateDir: "/state" }
       const running = runQuery(env, stored, { login, streams, signal: stopping.signal, onReport })
-      watch(running)
+      // The service starts a query again that has found no broker.
+      watch(running.catch((error: unknown) => (error instanceof ConnectionError ? undefined : Promise.reject(error))))
       const stop = (): void => stopping.abort()
       return { ended: running.then(() => "stopped", thrownText), stop, kill: stop }
     },

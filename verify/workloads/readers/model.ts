@@ -98,6 +98,8 @@ export class Model {
 
   /** A process begins. At the end, the records of an open transaction are later ones: they do not count yet. */
   starts(): void {
+    // Nothing in a broker that has lost its data tells a new member that its group has run before.
+    if (this.#mayBeOutside && this.#isStartUnstored) this.#forgetStart()
     if (this.#hasStarted) return
     this.#hasStarted = true
     for (const entry of this.entries.filter((each) => this.#mayBeHeld(each))) {

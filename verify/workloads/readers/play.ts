@@ -90,6 +90,8 @@ class Play {
     kill: () => this.#end("kill"),
     seek: async (id) => {
       while (this.#processes.length > 0) await this.#end("stop")
+      // What the reader has written before the seek counts as got before it.
+      if ("output" in this.reader) await this.world.sleep(quietMs)
       await this.#site.seek(id)
     },
     pause: async (number) => {
