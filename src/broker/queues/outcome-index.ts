@@ -7,7 +7,7 @@ import type { Partition } from "../replication/partition.js"
 import { Chunk } from "../share/chunk.js"
 import type { ChunkReader } from "../share/chunk-reader.js"
 import { endings, type FoundOutcome, type OutcomeFacts, type WantedOutcome } from "../share/outcome-contract.js"
-import { factsOf } from "./outcome-records.js"
+import { detailsOf, factsOf } from "./outcome-records.js"
 
 interface Entry extends OutcomeFacts {
   /** Of its record. */
@@ -28,7 +28,9 @@ const trimmedShare = 1 / 16
 function isEarlier(a: Entry, b: Entry): boolean {
   if (a.source !== b.source) return false
   const isRedriven = a.redriven >= 0 || (b.redriven >= 0 && a.offset === b.offset)
-  const order = (isRedriven ? 0 : a.jobEpoch - b.jobEpoch) || a.offset - b.offset || a.redriven - b.redriven
+  const order = (isRedriven ? 0 : a.jobEpoch - b.jobEpoch) || a.offset - b.offset
+  // The offsets of two redrives can be those of different topics, so the later record counts.
+  if (order === 0 && a.redriven !== b.redriven) return a.redriven < 0
   // A handler that has skipped a repeated job must not replace its result.
   if (order === 0 && a.ending === "unreported" && b.ending === "done") return true
   return (order || a.epoch - b.epoch) < 0
@@ -78,7 +80,7 @@ export class OutcomeIndex {
         for (const index of wanted.get(offset) ?? []) {
           if (bytes >= valueBytesMax) break
           const facts = record && factsOf(record)
-          found[index] = facts === undefined ? "forgotten" : { ...facts, value: record!.value }
+          found[index] = facts === undefined ? "forgotten" : { ...facts, ...detailsOf(record!), value: record!.value }
           bytes += record?.value?.length ?? 0
         }
       readEnd = chunk.last + 1

@@ -1,4 +1,9 @@
-/** Stores the outcomes of jobs at the leader of their results topic, and asks this leader for them. */
+/**
+ * Stores the outcomes of jobs at the leader of their results topic, and asks this leader for them.
+ * It also asks the leader of a retry topic, whose unfinished jobs hide their outcomes.
+ */
+import type { BrokerId } from "../../core/base/ids.js"
+import { retryTopicOf } from "../../core/config/letter-topics.js"
 import {
   foreignResultsText,
   resultsOfSetting,
@@ -9,16 +14,20 @@ import type { BrokerPeers } from "../../core/net/broker-peers.js"
 import { PeerError } from "../../core/net/peer.js"
 import { type ErrorCode, Errors } from "../../core/protocol/errors.js"
 import { findOutcomes } from "../../core/protocol/messages/queue-definitions.js"
+import type { RequestInputOf, ResponseOf } from "../../core/protocol/message.js"
 import type { Partition } from "../replication/partition.js"
 import type { Services } from "../requests/services.js"
 import type { Refusal } from "../share/delivery-window.js"
 import type { FoundOutcome, Outcome, OutcomeStore, WantedOutcome } from "../share/outcome-contract.js"
+import type { FoundRedriven, RedrivenJob } from "../share/redriven-jobs.js"
 import { sourceFor } from "./letter-route.js"
 import type { OutcomeIndexes } from "./outcome-indexes.js"
 import { outcomeBatches, parseFacts } from "./outcome-records.js"
 import { createForQueue, errorOf, sendBatch } from "./own-topics.js"
 
 const questionMsMax = 2000
+
+const withKeyBytes = (wanted: WantedOutcome) => ({ ...wanted, key: Buffer.from(wanted.key, "latin1") })
 
 export class RoutingOutcomeStore implements OutcomeStore {
   constructor(
@@ -62,28 +71,54 @@ export class RoutingOutcomeStore implements OutcomeStore {
       return { errorCode: Errors.INVALID_CONFIG, errorMessage: foreignResultsText(groupId) }
     const { leader, leaderEpoch } = first
     if (leader === services.nodeId) return this.local.find(topic, leaderEpoch, wanted)
-    const request = {
-      topic,
-      leaderEpoch,
-      wanted: wanted.map((each) => ({ ...each, key: Buffer.from(each.key, "latin1") })),
-    }
     const unavailable = (errorCode: ErrorCode): Refusal => ({ errorCode, errorMessage: `${topic} cannot be read now` })
-    try {
-      const answer = await this.peers.of(leader)?.request(findOutcomes, request, { timeoutMs: questionMsMax })
-      if (answer === undefined) return unavailable(Errors.LEADER_NOT_AVAILABLE)
-      const { errorCode, outcomes } = answer.response
-      const found = outcomes.map(({ facts: text, value }): FoundOutcome => {
+    const request = { topic, leaderEpoch, wanted: wanted.map(withKeyBytes) }
+    const answer = await this.#ask(leader, request, ({ errorCode, outcomes }) => {
+      if (errorCode !== Errors.NONE || outcomes.length !== wanted.length) return Errors.LEADER_NOT_AVAILABLE
+      return outcomes.map(({ facts: text, value, ...details }): FoundOutcome => {
         const facts = parseFacts(text)
-        if (facts !== undefined) return { ...facts, value: value && Buffer.from(value) }
+        if (facts !== undefined) return { ...facts, ...details, value: value && Buffer.from(value) }
         return text === "none" || text === "again" ? text : "forgotten"
       })
+    })
+    return Array.isArray(answer) ? answer : unavailable(answer)
+  }
+
+  async findInRetryTopic(groupId: string, source: Partition, keys: readonly string[]): Promise<FoundRedriven[]> {
+    const { image, nodeId, shares } = this.services()
+    const [topic, firstPartition] = [retryTopicOf(groupId, source.topic), source.partition]
+    const first = image().topics.get(topic)?.partitions[0]
+    if (first === undefined) return keys.map(() => "none")
+    const { leader, leaderEpoch } = first
+    if (leader === nodeId) return shares.findRedriven(groupId, { topic, leaderEpoch, firstPartition, keys })
+    const wanted = keys.map((key) => withKeyBytes({ key, awaited: -1, logEnd: -1 }))
+    const request = { topic: "", leaderEpoch, wanted, groupId, retryTopic: topic, firstPartition }
+    const answer = await this.#ask(leader, request, ({ redriven }) =>
+      keys.map((_, at): FoundRedriven => {
+        // A broker of release 0.7 answers without them.
+        const { state, ...job } = redriven[at] ?? { state: "none" }
+        if (state === "none" || state === "again") return state
+        return { ...job, state } as RedrivenJob
+      }),
+    )
+    return Array.isArray(answer) ? answer : keys.map(() => "again")
+  }
+
+  /** The bytes of the response are valid only during `read`. */
+  async #ask<Found>(
+    leader: BrokerId,
+    request: RequestInputOf<typeof findOutcomes>,
+    read: (response: ResponseOf<typeof findOutcomes>) => Found[] | ErrorCode,
+  ): Promise<Found[] | ErrorCode> {
+    try {
+      const answer = await this.peers.of(leader)?.request(findOutcomes, request, { timeoutMs: questionMsMax })
+      if (answer === undefined) return Errors.LEADER_NOT_AVAILABLE
+      const found = read(answer.response)
       answer.release()
-      return errorCode === Errors.NONE && found.length === wanted.length
-        ? found
-        : unavailable(Errors.LEADER_NOT_AVAILABLE)
+      return found
     } catch (error) {
       if (!(error instanceof PeerError)) throw error
-      return unavailable(Errors.NETWORK_EXCEPTION)
+      return Errors.NETWORK_EXCEPTION
     }
   }
 

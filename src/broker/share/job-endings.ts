@@ -8,31 +8,31 @@
 import { plural } from "../../core/base/format.js"
 import type { Offset } from "../../core/base/ids.js"
 import { shellWord } from "../../core/base/shell-word.js"
-import { retryTopicOf } from "../../core/config/letter-topics.js"
 import { backoffMs, pause } from "../../core/env/waiting.js"
 import type { Condition } from "../../core/observe/conditions.js"
 import { errorByCode, Errors } from "../../core/protocol/errors.js"
-import { headerOf, isForOtherGroup, redrivenOf } from "../../core/protocol/job-headers.js"
 import { jobActions } from "../../core/protocol/messages/queue-jobs.js"
 import type { RecordView } from "../../core/protocol/record-batch.js"
 import type { SettledJob } from "./acknowledgements.js"
 import { Chunk } from "./chunk.js"
 import { reasonOf } from "./dead-jobs.js"
+import { firstPlaceOf, isFromOutbox, jobKeyOf } from "./job-origins.js"
+import { progressAt } from "./job-progress.js"
 import type { LoadedPartition } from "./loaded-partition.js"
 import { type Outcome, outcomeKey, type OutcomeStore, sourceOf } from "./outcome-contract.js"
 import { awaitsLetter, type Run } from "./runs.js"
-import { isAppendedAgain, nameOf } from "./unique-jobs.js"
+import { nameOf } from "./unique-jobs.js"
 
 export interface EndingsHost {
   readonly outcomes: OutcomeStore
-  /** The key of an unfinished job, if it is in memory. */
+  /** The key of an unfinished job, if it is in memory and its record need not be read. */
   nameAt(offset: Offset): string | undefined
   topicIdOf(topic: string): string | undefined
   /** Called after each write. A failure is final, and the partition must be loaded again. */
   onWritten(failure: Error | undefined): void
 }
 
-interface Ended extends Pick<Outcome, "ending" | "offset" | "value"> {
+interface Ended extends Pick<Outcome, "ending" | "offset" | "value" | "attempts"> {
   readonly name: string | undefined
 }
 
@@ -115,7 +115,9 @@ export class JobEndings {
   }
 
   #queue(offset: Offset, ending: Outcome["ending"], value: Uint8Array | null): Promise<boolean> {
-    if (this.#queued.push({ offset, ending, value, name: this.host.nameAt(offset) }) > 1) return this.#lastWrite
+    const attempts = progressAt(this.loaded.window, offset, 0)?.attempts ?? 0
+    if (this.#queued.push({ offset, ending, value, attempts, name: this.host.nameAt(offset) }) > 1)
+      return this.#lastWrite
     const write: Promise<boolean> = this.#lastWrite.then(async () => {
       const isStored = await this.#store(this.#queued.splice(0))
       if (isStored && this.ofFinished === write) this.ofFinished = undefined
@@ -144,10 +146,11 @@ export class JobEndings {
 
   /** Reads the jobs whose keys are not in memory, such as those of a redrive. */
   async #outcomesOf(ended: readonly Ended[]): Promise<Outcome[] | Error> {
-    const { groupId, partition } = this.loaded
+    const { partition } = this.loaded
     const [source, epoch] = [sourceOf(partition), partition.leaderEpoch]
-    const outcomeOf = ({ ending, offset, value }: Ended, key: string): Outcome => {
-      return { ending, value, key, source, offset, jobEpoch: partition.log.epochs.epochAt(offset), redriven: -1, epoch }
+    const outcomeOf = ({ ending, offset, value, attempts }: Ended, key: string): Outcome => {
+      const jobEpoch = partition.log.epochs.epochAt(offset)
+      return { ending, value, key, source, offset, jobEpoch, redriven: -1, epoch, attempts, isFromOutbox: false }
     }
     const outcomes: Outcome[] = []
     const unnamed = new Map<Offset, Ended>()
@@ -164,11 +167,11 @@ export class JobEndings {
         )
       for (const { offset, record } of chunk.recordsFrom(first)) {
         const each = unnamed.get(offset)
-        if (each === undefined || !record?.key || (record.value === null && !record.isOutline)) continue
-        if (isForOtherGroup({ topic: partition.topic, headers: record.headers }, groupId)) continue
-        const place = this.#firstPlaceOf(record)
-        const outcome = outcomeOf(each, outcomeKey(place?.topic ?? partition.topic, nameOf(record.key)))
-        outcomes.push(place === undefined ? outcome : { ...outcome, ...place, jobEpoch: -1 })
+        const key = each && record && jobKeyOf(record, this.loaded)
+        if (!key) continue
+        const { topic = partition.topic, ...redrive } = this.#redriveOf(record) ?? {}
+        const outcome = outcomeOf(each, outcomeKey(topic, nameOf(key)))
+        outcomes.push({ ...outcome, ...redrive, isFromOutbox: isFromOutbox(record, chunk) })
       }
       readEnd = chunk.last + 1
     }
@@ -176,16 +179,11 @@ export class JobEndings {
   }
 
   /** Undefined: no redrive has stored the job. */
-  #firstPlaceOf(record: RecordView): ({ topic: string } & Pick<Outcome, "source" | "offset" | "redriven">) | undefined {
-    const { groupId, partition } = this.loaded
-    const origin = redrivenOf(record)?.origin
-    if (origin !== undefined && retryTopicOf(groupId, origin.topic) === partition.topic) {
-      const source = sourceOf({ topicId: this.host.topicIdOf(origin.topic) ?? "-", partition: origin.partition })
-      return { topic: origin.topic, source, offset: Number(origin.offset), redriven: record.offset }
-    }
-    const offset = Number(headerOf(record, "__dlq.errors.offset")?.toString())
-    if (!isAppendedAgain(record) || !(Number.isInteger(offset) && offset >= 0 && offset < record.offset))
-      return undefined
-    return { topic: partition.topic, source: sourceOf(partition), offset, redriven: record.offset }
+  #redriveOf(record: RecordView): (Partial<Outcome> & { topic: string }) | undefined {
+    const place = firstPlaceOf(record, this.loaded)
+    if (place === undefined) return undefined
+    const { topic, partition, offset } = place
+    const source = sourceOf({ topicId: this.host.topicIdOf(topic) ?? "-", partition })
+    return { topic, source, offset, redriven: record.offset, jobEpoch: -1 }
   }
 }

@@ -9,17 +9,12 @@ import { within } from "../../core/env/waiting.js"
 import type { JobStateName } from "../../core/protocol/messages/queue-jobs.js"
 import type { Partition } from "../replication/partition.js"
 import type { Refusal } from "./delivery-window.js"
+import { findOutcomes, type OutcomeSources } from "./job-outcomes.js"
+import { progressAt } from "./job-progress.js"
 import type { LoadedPartition } from "./loaded-partition.js"
-import {
-  type FoundOutcome,
-  type OutcomeFacts,
-  outcomeKey,
-  type OutcomeStore,
-  sourceOf,
-  type WantedOutcome,
-} from "./outcome-contract.js"
+import { type FoundOutcome, type OutcomeFacts, outcomeKey, sourceOf, type WantedOutcome } from "./outcome-contract.js"
+import type { RedrivenJob } from "./redriven-jobs.js"
 import type { RuleKeeper } from "./rule-keeper.js"
-import { isFinished } from "./runs.js"
 import { notLeading } from "./state-writer.js"
 import { nameOf } from "./unique-jobs.js"
 
@@ -34,6 +29,9 @@ export interface JobAnswer {
   readonly state: JobStateName
   readonly offset: Offset
   readonly value: Uint8Array | null
+  readonly attempts?: number
+  readonly notBeforeMs?: number
+  readonly isFromOutbox?: boolean
 }
 
 export interface JobAnswers {
@@ -49,10 +47,10 @@ const answerOf = (state: JobStateName, offset: Offset = -1): JobAnswer => ({ sta
 
 export async function findJobs(
   loaded: LoadedPartition & { readonly keeper: RuleKeeper },
-  outcomes: OutcomeStore,
+  sources: OutcomeSources,
   questions: readonly JobQuestion[],
 ): Promise<JobAnswers | Refusal> {
-  const { env, groupId, partition, keeper, writer } = loaded
+  const { env, partition, keeper, writer } = loaded
   const logEnd = partition.log.logEndOffset
   const scanning = keeper.catchUp()
   if (scanning !== undefined) await within(env.timers, waitMsMax, scanning)
@@ -67,7 +65,7 @@ export async function findJobs(
     const [oldest] = scan.jobs.unfinishedOf(name)
     const isRead = scan.offset >= (firstEnd < 0 ? logEnd : Math.min(firstEnd, logEnd))
     const at = jobs.length
-    if (oldest !== undefined) jobs.push(answerOf(stateOf(loaded, oldest), isRead ? scan.jobs.newestOf(name) : -1))
+    if (oldest !== undefined) jobs.push(unfinishedAnswer(loaded, oldest, isRead ? scan.jobs.newestOf(name) : -1))
     else jobs.push(answerOf(isRead && awaited < 0 && hasUntracked ? "forgotten" : "again"))
     if (!isRead || jobs[at]!.state === "forgotten" || (oldest !== undefined && (awaited < 0 || oldest <= awaited)))
       continue
@@ -84,15 +82,8 @@ export async function findJobs(
   const isBehind = scan.offset < logEnd && loaded.endOffset() < partition.highWatermark
   const obstacle = isBehind ? `a transaction is open at offset ${loaded.endOffset()}` : (keeper.obstacle ?? null)
   const answers = { logEnd, obstacle, jobs }
-  if (open.length === 0) return answers
-  let isStored = false
-  await within(
-    env.timers,
-    waitMsMax,
-    writer.flush().then((refusal) => (isStored = refusal === undefined)),
-  )
-  if (!isStored) return answers
-  const found = await outcomes.find(groupId, open)
+  if (open.length === 0 || !(await writer.isStoredWithin(waitMsMax))) return answers
+  const found = await findOutcomes(loaded, sources, open)
   if ("errorCode" in found) return found
   for (const [index, { at, isUnfinished, ...question }] of open.entries()) {
     const answer = finishedAnswer(found[index]!, partition, question, isUnfinished)
@@ -101,10 +92,8 @@ export async function findJobs(
   return answers
 }
 
-function stateOf({ window, env }: LoadedPartition, offset: Offset): JobStateName {
-  const run = window.runs.at(offset)!
-  if (!isFinished(run)) return run.state === "available" ? "ready" : "running"
-  return window.waiting.at(offset)!.notBeforeMs > env.clock.wallMs() ? "delayed" : "ready"
+function unfinishedAnswer({ window, env }: LoadedPartition, oldest: Offset, newest: Offset = -1): JobAnswer {
+  return { ...progressAt(window, oldest, env.clock.wallMs())!, offset: newest, value: null }
 }
 
 /** The log no longer has the job, as after the fail-over to a mirror that had copied only its outcome. */
@@ -115,15 +104,17 @@ function isLost({ offset, jobEpoch }: OutcomeFacts, { log, logStartOffset }: Par
 }
 
 function finishedAnswer(
-  found: FoundOutcome,
+  found: FoundOutcome | RedrivenJob,
   partition: Partition,
   { awaited, below }: { awaited: Offset; below: Offset },
   isUnfinished: boolean,
 ): JobAnswer {
   if (typeof found === "string") return answerOf(found === "none" ? "unknown" : found)
+  if ("firstOffset" in found) return { ...found, offset: found.firstOffset, value: null }
   const isOwn = found.source === sourceOf(partition)
   const isOpen = isOwn && (isLost(found, partition) ? isUnfinished : found.offset >= below)
   if (isOpen) return answerOf("again")
   if (awaited >= 0 && !(isOwn && found.offset >= awaited)) return answerOf("unknown")
-  return { state: found.ending, offset: found.offset, value: found.value }
+  const { ending, offset, value, attempts, isFromOutbox } = found
+  return { state: ending, offset, value, attempts, isFromOutbox }
 }

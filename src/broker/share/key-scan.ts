@@ -10,6 +10,7 @@ import type { RecordView } from "../../core/protocol/record-batch.js"
 import { Chunk, notBeforeOf } from "./chunk.js"
 import { waitingRecordsMax } from "./delivery-window.js"
 import { JobOrder } from "./job-order.js"
+import { hasEventId } from "./job-origins.js"
 import type { LoadedPartition } from "./loaded-partition.js"
 import type { RunningTenants } from "./running-tenants.js"
 import { isFinished } from "./runs.js"
@@ -40,6 +41,8 @@ export class KeyScan {
   readonly order: JobOrder | undefined
   /** All records before it are read. */
   offset: Offset
+  /** An outbox may have sent one of them. */
+  hasEventIds = false
   #running: Promise<void> | undefined
   #isStopped = false
   #missedEnds = 0
@@ -178,6 +181,7 @@ export class KeyScan {
     const notBeforeMs = isUnread ? (dueMs > wallMs ? dueMs : endedMs.released) : undefined
     this.order?.note(offset, record, keysMax)
     if (!isUnread && this.hasPriorities) window.reorder(offset)
+    this.hasEventIds ||= record !== undefined && hasEventId(record)
     if (this.jobs !== undefined && record?.key && !isAppendedAgain(record))
       this.jobs.add({ offset, key: record.key, isTombstone: record.value === null, notBeforeMs }, keysMax)
     else if (notBeforeMs !== undefined) window.enqueue(offset, notBeforeMs)

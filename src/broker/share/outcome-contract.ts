@@ -2,6 +2,7 @@
 import type { LeaderEpoch, Offset } from "../../core/base/ids.js"
 import type { Partition } from "../replication/partition.js"
 import type { Refusal } from "./delivery-window.js"
+import type { FoundRedriven } from "./redriven-jobs.js"
 
 /** `unreported`: it is done, but has no result. */
 export const endings = ["done", "unreported", "failed", "cancelled"] as const
@@ -20,7 +21,14 @@ export interface OutcomeFacts {
   readonly epoch: LeaderEpoch
 }
 
-export interface Outcome extends OutcomeFacts {
+/** What only a waiter needs. */
+export interface OutcomeDetails {
+  /** -1: a broker of release 0.7 has stored or found the outcome. */
+  readonly attempts: number
+  readonly isFromOutbox: boolean
+}
+
+export interface Outcome extends OutcomeFacts, OutcomeDetails {
   /** See `outcomeKey`. */
   readonly key: string
   /** The result. For the other endings it can have the cause as text. */
@@ -49,4 +57,6 @@ export interface OutcomeStore {
   write(groupId: string, source: Partition, outcomes: readonly Outcome[]): Promise<Error | undefined>
   /** The result includes all outcomes that were committed before the call. */
   find(groupId: string, wanted: readonly WantedOutcome[]): Promise<FoundOutcome[] | Refusal>
+  /** Asks the leader of the retry topic for jobs that were in `source` before. See `RedrivenJobs.find`. */
+  findInRetryTopic(groupId: string, source: Partition, keys: readonly string[]): Promise<FoundRedriven[]>
 }

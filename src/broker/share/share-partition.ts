@@ -25,6 +25,7 @@ import {
   type Refusal,
   type StateChanges,
 } from "./delivery-window.js"
+import { RedrivenJobs } from "./redriven-jobs.js"
 import { RuleKeeper, type RulesHost } from "./rule-keeper.js"
 import type { RunningTenants } from "./running-tenants.js"
 import { newLock } from "./runs.js"
@@ -88,6 +89,7 @@ export interface Loaded extends LoadedPartition {
   readonly census: JobCensus
   readonly keeper: RuleKeeper
   readonly endings: JobEndings
+  readonly redriven: RedrivenJobs
 }
 
 export class SharePartition implements AdvanceListener {
@@ -220,10 +222,12 @@ export class SharePartition implements AdvanceListener {
       outcomes,
       topicIdOf,
       onWritten: (failure) => (failure ? this.drop({ ...notLeading, errorMessage: failure.message }) : this.offer()),
-      nameAt: (offset) => keeper.scan?.jobs?.nameAt(offset),
+      // Only the record shows whether an outbox has sent the job.
+      nameAt: (offset) => (keeper.scan?.hasEventIds ? undefined : keeper.scan?.jobs?.nameAt(offset)),
     })
     window.onFinishing = (run, isAccepted) => endings.finished(run, isAccepted)
-    return { ...loaded, stateEpoch, dead, archiving, census: new JobCensus(loaded), keeper, endings }
+    const redriven = new RedrivenJobs(loaded, home.chunks, home.onBroken)
+    return { ...loaded, stateEpoch, redriven, dead, archiving, census: new JobCensus(loaded), keeper, endings }
   }
 
   /** The stored state cannot show whether the log has lost its end, or the group was reset to a later offset. */

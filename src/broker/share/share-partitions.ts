@@ -35,6 +35,7 @@ import { findJobs, type JobAnswers, type JobQuestion } from "./job-states.js"
 import type { LetterWriter } from "./letter-contract.js"
 import type { SessionChange } from "./lock-ends.js"
 import type { OutcomeStore } from "./outcome-contract.js"
+import type { FoundRedriven, RetryQuestion } from "./redriven-jobs.js"
 import { RunningTenants } from "./running-tenants.js"
 import { notLeading, refusalOf } from "./state-writer.js"
 
@@ -169,7 +170,21 @@ export class SharePartitions {
     partition: Partition,
     questions: readonly JobQuestion[],
   ): Promise<JobAnswers | Refusal | undefined> {
-    return this.#started(groupId, partition, (loaded) => findJobs(loaded, this.options.outcomes, questions))
+    const { outcomes } = this.options
+    return this.#started(groupId, partition, (loaded) =>
+      findJobs(loaded, { outcomes, appended: loaded.redriven }, questions),
+    )
+  }
+
+  /** See `RedrivenJobs.find`. */
+  async findRedriven(
+    groupId: string,
+    { topic, leaderEpoch, firstPartition, keys }: RetryQuestion,
+  ): Promise<FoundRedriven[]> {
+    const located = locateLeader(this.options.services(), topic, 0, leaderEpoch)
+    if ("error" in located) return keys.map(() => "again")
+    const found = await this.#started(groupId, located.partition, ({ redriven }) => redriven.find(firstPartition, keys))
+    return Array.isArray(found) ? found : keys.map(() => (found === undefined ? "none" : "again"))
   }
 
   /** Undefined: as for `countJobs`. */

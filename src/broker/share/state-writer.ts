@@ -6,6 +6,7 @@
  */
 import { pageOfBatchesMax } from "../coordinator/share/contract.js"
 import type { Timers } from "../../core/env/env.js"
+import { resultWithin } from "../../core/env/waiting.js"
 import { Errors } from "../../core/protocol/errors.js"
 import type { DeliveryWindow, Refusal, StateChanges } from "./delivery-window.js"
 import type { StateResult } from "./state-client.js"
@@ -55,6 +56,12 @@ export class StateWriter {
   flush(): Stored {
     if (this.#failure === undefined && this.window.hasChanges) return this.confirm()
     return this.#next ?? this.#running ?? Promise.resolve(this.#failure)
+  }
+
+  /** Like `flush`, for a caller that can ask again. */
+  async isStoredWithin(ms: number): Promise<boolean> {
+    const stored = this.flush().then((refusal) => refusal === undefined)
+    return (await resultWithin(this.timers, ms, stored)) === true
   }
 
   /** Like `flush`, but also writes without changes. That shows whether a new leader or a reset has fenced it. */

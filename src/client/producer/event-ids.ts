@@ -6,12 +6,12 @@
  */
 import { hash } from "node:crypto"
 import type { Env } from "../../core/env/env.js"
+import { eventIdHeader } from "../../core/protocol/job-headers.js"
 import { type Bytes, type ConsumerRecord, type Header, listOf } from "../record.js"
 import { Base64Value } from "./base64-value.js"
 import type { ProducerRecord } from "../producer-record.js"
 import { detailsOf } from "./record-problems.js"
 
-const eventIdHeader = "ottla-event-id"
 const idLength = 22
 const checksumLength = 11
 

@@ -1,4 +1,4 @@
-/** Names and reads the headers with the priority, the tenant, the first place and the only group of a job. */
+/** Names and reads the headers of a job: its priority, tenant, first place, only group and event id. */
 import { murmur2 } from "../base/murmur2.js"
 import type { RecordHeader } from "./record-batch.js"
 
@@ -8,6 +8,8 @@ export const tenantHeader = "ottla-tenant"
 export const redrivenHeader = "ottla-redriven"
 /** `1 TOPIC GROUP`: a version, the topic to which a redrive has appended this copy, and the group that it is for. */
 export const onlyForHeader = "ottla-only-for"
+/** An outbox gives it to each record. */
+export const eventIdHeader = "ottla-event-id"
 
 /** Brokers compare only so many bytes. */
 export const tenantBytesMax = 255

@@ -260,6 +260,87 @@ test("a job of a redrive ends again, but does not replace the outcome of a later
   assert.deepEqual([await t.result("a"), await t.result("b")], ["a1", "b2"])
 })
 
+/** A queue with a limit has no retry topic. */
+const routes = { "the retry topic": {}, "its own topic": { limit: { concurrency: 10 } } } as const
+
+async function failingSite(rules: Partial<QueueConfig<string>>, options?: BrokerOptions) {
+  const t = await site(rules, options)
+  const receive = async () => (await t.during(t.queue.receive({ wait: "10s" }), "15s"))[0]!
+  const fail = async (reason: string) => {
+    const worker = t.client.queue(t.config)
+    void worker.run(() => Promise.reject(reason), { retry: { when: () => false } })
+    await t.broker.clock.advance("10s")
+    await t.during(worker.close(), "5s")
+  }
+  const redrive = async () => {
+    const { sent } = await t.during(t.client.deadLetters({ group: "g" }).redrive({ includeOtherGroups: true }), "1m")
+    assert.equal(sent, 1)
+  }
+  return { ...t, receive, fail, redrive }
+}
+
+for (const [route, rules] of Object.entries(routes)) {
+  test(`a job that a redrive has sent to ${route} is unfinished until it ends again, also after a restart`, async () => {
+    await using t = await failingSite(rules, { brokers: 3 })
+    await t.send("a1")
+    for (const reason of ["first", "second"]) {
+      await t.fail(reason)
+      assert.equal(await t.result("a"), `JOB_FAILED ${reason}`)
+      await t.redrive()
+      assert.equal(await t.state("a"), "ready")
+    }
+    const waiter = t.waiter("a")
+    await t.restart()
+    const states = [await t.state("a")]
+    await t.during((await t.receive()).release({ delay: "1m" }))
+    states.push(await t.state("a"))
+    await t.broker.clock.advance("1m")
+    const running = await t.receive()
+    states.push(await t.state("a"))
+    await t.during(running.accept({ result: "at last" }))
+    assert.deepEqual([...states, await t.during(waiter)], ["ready", "delayed", "running", "at last"])
+  })
+
+  test(`a job that a redrive has sent to ${route} is found although its outcome has expired`, async () => {
+    await using t = await failingSite(rules)
+    await t.send("a1")
+    await t.fail("broken")
+    await t.during(t.client.admin().deleteRecords([{ topic: "g.results", partition: 0, before: 1n }]))
+    await t.redrive()
+    assert.deepEqual([await t.state("a"), await t.state("b")], ["ready", "unknown"])
+  })
+}
+
+test("the outcome of the last redrive counts, also if the one before it has used another topic", async () => {
+  await using t = await failingSite({})
+  await t.send("a1")
+  for (const reason of ["first", "second", "third"]) {
+    await t.fail(reason)
+    await t.redrive()
+  }
+  await t.fail("fourth")
+  await t.during(t.client.queue({ ...t.config, ...routes["its own topic"] }).ready())
+  await t.redrive()
+  await t.fail("fifth")
+  assert.equal(await t.result("a"), "JOB_FAILED fifth")
+})
+
+test("the job of a redrive counts only when its transaction has committed", async () => {
+  await using t = await failingSite({})
+  await t.send("a1")
+  await t.fail("first")
+  await t.redrive()
+  await t.fail("second")
+  await t.during(t.queue.close())
+  const transaction = await t.during(t.client.producer({ transactionalId: "t" }).begin(), "5s")
+  const headers = { "ottla-redriven": "1 jobs 0 0 0:1@letters" }
+  await t.during(transaction.send({ topic: "g.redriven.jobs", key: "a", value: "a1", headers }), "5s")
+  const state = t.job("a").state()
+  await t.broker.clock.advance("1s")
+  await t.during(transaction.abort())
+  assert.equal(await t.during(state), "failed")
+})
+
 test("the copy of another group's redrive is no job, and changes no result", async () => {
   await using t = await site()
   await t.send("a1")

@@ -1,6 +1,6 @@
 /**
  * FindJobs: the states and outcomes of jobs by their keys, in the partitions that this broker leads. FindOutcomes: the
- * part of this that the leader of the results topic does for another broker.
+ * part of this that the leader of the results topic, or of a retry topic, does for another broker.
  *
  * Behaviour: each partition succeeds or fails separately. FindJobs needs Read on the results topic.
  */
@@ -64,15 +64,19 @@ export const findJobsHandler = handler(findJobs, async (services, { groupId, par
   return { errorCode: Errors.NONE, partitions: answers }
 })
 
-export const findOutcomesHandler = handler(findOutcomes, async ({ outcomeIndexes }, { topic, leaderEpoch, wanted }) => {
-  const found = await outcomeIndexes.find(
-    topic,
-    leaderEpoch,
-    wanted.map((each) => ({ ...each, key: each.key.toString("latin1") })),
-  )
+export const findOutcomesHandler = handler(findOutcomes, async ({ outcomeIndexes, shares }, request) => {
+  const { topic, leaderEpoch, groupId, retryTopic, firstPartition } = request
+  const wanted = request.wanted.map((each) => ({ ...each, key: each.key.toString("latin1") }))
+  if (groupId !== "") {
+    const keys = wanted.map(({ key }) => key)
+    const jobs = await shares.findRedriven(groupId, { topic: retryTopic, leaderEpoch, firstPartition, keys })
+    const redriven = jobs.map((each) => (typeof each === "string" ? { state: each } : each))
+    return { errorCode: Errors.NONE, outcomes: [], redriven }
+  }
+  const found = await outcomeIndexes.find(topic, leaderEpoch, wanted)
   if ("errorCode" in found) return { errorCode: found.errorCode, outcomes: [] }
   const outcomes = found.map((each) =>
-    typeof each === "string" ? { facts: each, value: null } : { facts: factsText(each), value: each.value },
+    typeof each === "string" ? { facts: each, value: null } : { ...each, facts: factsText(each) },
   )
   return { errorCode: Errors.NONE, outcomes }
 })

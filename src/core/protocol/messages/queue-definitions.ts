@@ -63,7 +63,7 @@ export const storeLetters = api({
   response: { errorCode: int16(), errorMessage: string({ nullableVersions: "0+", default: null }) },
 })
 
-/** From the leader of a queue's partition to the leader of its results topic. */
+/** From the leader of a queue's partition to the leader of its results topic, or of its retry topic. */
 export const findOutcomes = api({
   name: "FindOutcomes",
   key: 20_072,
@@ -74,10 +74,29 @@ export const findOutcomes = api({
     topic: string(),
     leaderEpoch: int32(),
     wanted: array({ key: bytes(), awaited: int64(), logEnd: int64() }),
+    // With a group, it asks for the unfinished jobs of these keys in this retry topic. `topic` is empty then.
+    groupId: string({ taggedVersions: "0+", tag: 0, default: "" }),
+    retryTopic: string({ taggedVersions: "0+", tag: 1, default: "" }),
+    firstPartition: int32({ taggedVersions: "0+", tag: 2, default: 0 }),
   },
   response: {
     errorCode: int16(),
     // one for each key; facts: the header of its record, or "none", "forgotten" or "again"
-    outcomes: array({ facts: string(), value: bytes({ nullableVersions: "0+", default: null }) }),
+    outcomes: array({
+      facts: string(),
+      value: bytes({ nullableVersions: "0+", default: null }),
+      attempts: int16({ taggedVersions: "0+", tag: 0, default: -1 }),
+      isFromOutbox: bool({ taggedVersions: "0+", tag: 1, default: false }),
+    }),
+    // for a retry topic, one for each key; state: "delayed", "ready", "running", "none" or "again"
+    redriven: array(
+      {
+        state: string(),
+        firstOffset: int64({ default: -1 }),
+        attempts: int16({ default: 0 }),
+        notBeforeMs: int64({ default: 0 }),
+      },
+      { taggedVersions: "0+", tag: 0 },
+    ),
   },
 })

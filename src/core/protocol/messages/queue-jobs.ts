@@ -159,8 +159,19 @@ export const findJobs = api({
       logEnd: int64({ default: -1 }),
       // why a question may have to be repeated for long
       obstacle: string({ nullableVersions: "0+", default: null }),
-      // offset: of the newest job of the key, or -1 if that is not known yet; value: the result, or why there is none
-      jobs: array({ state: int8(), offset: int64(), value: bytes({ nullableVersions: "0+", default: null }) }),
+      jobs: array({
+        state: int8(),
+        // of the newest job of the key, or -1 if that is not known yet; after a redrive, the offset before it
+        offset: int64(),
+        // the result, or why there is none
+        value: bytes({ nullableVersions: "0+", default: null }),
+        // those that have begun; -1: unknown
+        attempts: int16({ taggedVersions: "0+", tag: 0, default: -1 }),
+        // the end of its delay, or 0
+        notBeforeMs: int64({ taggedVersions: "0+", tag: 1, default: 0 }),
+        // for a job that has ended
+        isFromOutbox: bool({ taggedVersions: "0+", tag: 2, default: false }),
+      }),
     }),
   },
 })

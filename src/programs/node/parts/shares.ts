@@ -38,6 +38,7 @@ export function sharesPart(
   const outcomes: OutcomeStore = {
     write: (groupId, source, ended) => services().outcomes.write(groupId, source, ended),
     find: (groupId, wanted) => services().outcomes.find(groupId, wanted),
+    findInRetryTopic: (groupId, source, keys) => services().outcomes.findInRetryTopic(groupId, source, keys),
   }
   const shares = new SharePartitions({ env, letters, outcomes, states, settings, sessionsMax, services, onBroken })
   return {
