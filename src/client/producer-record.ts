@@ -21,7 +21,7 @@ export interface ProducerRecord {
   readonly delay?: Duration | undefined
   /** In a queue with `priorities`, jobs with lower numbers start first. Default: 0. */
   readonly priority?: number | undefined
-  /** In a queue with `priorities`, the tenants of one priority take turns. */
+  /** In a queue with `priorities`, the tenants of one priority share workers. */
   readonly tenant?: string | undefined
   /** A record that was read is refused. Pick its `key`, `value` and `headers`. */
   readonly offset?: never

@@ -27,6 +27,8 @@ export const foundByTests: Readonly<Record<string, readonly string[]>> = {
   ],
   "src/broker/coordinator/group/classic/traces.test.ts": ["does not fence the former process of an instance"],
   "src/broker/coordinator/share/state-shard.test.ts": ["share: does not fence a replaced leader"],
+  "src/broker/share/priority-order.test.ts": ["queue: a tenant keeps its turn"],
+  "verify/workloads/jobs/places.slow.test.ts": ["queue: each broker counts the places of tenants alone"],
   "src/broker/coordinator/transaction/marker-sender.test.ts": ["a transaction has ended with its first marker"],
   "src/broker/metadata/restored.test.ts": [
     "restore: the old leaders and in-sync sets count",

@@ -17,8 +17,8 @@ const ofBroker = (name: string, file: string, find: string, replace: string, sto
   edits: [{ file, find, replace }],
 })
 
-const ofJobs = (name: string, file: string, find: string, replace: string): Mutant => ({
-  ...ofBroker(name, file, find, replace, ""),
+const ofJobs = (name: string, file: string, find: string, replace: string, story = ""): Mutant => ({
+  ...ofBroker(name, file, find, replace, story),
   workload: "jobs",
 })
 
@@ -28,6 +28,7 @@ const ofOutcomes = (name: string, file: string, find: string, replace: string, s
 })
 
 const [withResults, withPriorities] = ['"results":true', '"priorities":true']
+const withPlaces = '"places":{'
 const calm = '"faults":"calm"'
 
 export const queueMutants: readonly Mutant[] = [
@@ -41,6 +42,26 @@ export const queueMutants: readonly Mutant[] = [
     "if (reports.size > 0) await Promise.all(new Set(reports.values()));",
     "",
     withResults,
+  ),
+  ofJobs(
+    "tenants share starts, not places",
+    "broker/share/job-choice.js",
+    "this.running.of(tenantId) + ",
+    "",
+    withPlaces,
+  ),
+  ofJobs(
+    "each broker counts the places of tenants alone",
+    "client/queue/share-member.js",
+    "this.reports.forFetchOf(session, fetching, nowMs)",
+    "[]",
+    withPlaces,
+  ),
+  ofJobs(
+    "a tenant keeps its turn",
+    "broker/share/job-order.js",
+    "if (lane === void 0 || lane.size === 0) return;",
+    "return;",
   ),
   ofJobs(
     "a running job gets no successor",

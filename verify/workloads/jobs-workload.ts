@@ -4,6 +4,7 @@
  * One sender requests, replaces and cancels the jobs of a few keys. Each worker also runs two schedules.
  * The workers differ, as in a deployment: one has its own topic for a schedule, and a canary starts later with another
  * rule and without the options of the queue. At the end, its schedule is withdrawn and the dead letters are sent back.
+ * In some seeds, `jobs/places.ts` then checks how two tenants share other workers.
  */
 import { ClientCore } from "../../src/client/core.js"
 import type { Queue } from "../../src/client/queue/queue.js"
@@ -12,6 +13,7 @@ import type { SimulatedNode } from "../../src/core/sim/node.js"
 import { SeededRandom } from "../../src/core/sim/random.js"
 import type { World } from "../../src/core/sim/world.js"
 import { type JobRun, judgeJobs, judgeRedrive, judgeTicks, type Request, type Rules } from "./jobs/model.js"
+import { checkPlaces, drawPlaces, type PlacesOptions } from "./jobs/places.js"
 import { JobsSite, type SiteOptions } from "./jobs/site.js"
 import type { Workload } from "./workload.js"
 
@@ -27,6 +29,7 @@ interface JobsOptions extends Rules, SiteOptions {
   readonly canaryRule: keyof typeof canaryRules
   /** The share of the jobs that become dead letters. */
   readonly hopeless: number
+  readonly places: PlacesOptions | false
 }
 
 function drawOptions(random: SeededRandom): JobsOptions {
@@ -37,6 +40,8 @@ function drawOptions(random: SeededRandom): JobsOptions {
     ...{ unique: random.pick(["first", "last"] as const), limit: random.chance(0.4) && limit },
     ...{ keys: random.between(1, 6), requests: random.between(10, 50) },
     ...{ canaryRule: random.pick([3, "rare"] as const), hopeless: random.pick([0, 0.3, 0.8]) },
+    // After faults, a change of a leader could keep places empty.
+    places: faults === "calm" && drawPlaces(random),
   }
 }
 
@@ -102,6 +107,7 @@ class JobsRun {
     for (const own of ticks.slice(0, 2)) judgeTicks(own, [{ seconds: 1 }], isCalm)
     const canaryRule = options.canaryRule === "rare" ? [] : [{ seconds: options.canaryRule, ...this.#canaryMs }]
     judgeTicks(ticks[2]!, [{ seconds: usualSeconds }, ...canaryRule], isCalm)
+    if (options.places) await checkPlaces(world, this.#site, options.places)
     const counts = { jobRequests: this.#requests.length, jobRuns: this.#runs.length, ticks: ticks.flat().length }
     return { ...counts, leftOutLetters: options.hopeless === 0 ? 0 : await this.#redrive(client) }
   }

@@ -22,7 +22,7 @@ export interface QueueRules {
   /** The workers have at most so many jobs at once. 0: no limit. */
   readonly concurrency: number
   readonly isPaused: boolean
-  /** Jobs start by their priority, and tenants take turns. */
+  /** Jobs start by their priority, and tenants share workers. */
   readonly hasPriorities: boolean
   /** The brokers keep the outcome of each job. It needs `unique`. */
   readonly hasResults: boolean

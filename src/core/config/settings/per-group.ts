@@ -122,7 +122,7 @@ export const perGroupSettings = [
     internal: true,
   }),
   live("ottla.queue.priorities", "boolean", "false", {
-    text: "The jobs of the queue start by their priority, and the tenants of one priority take turns.",
+    text: "The jobs of the queue start by their priority, and the tenants of one priority share workers.",
     internal: true,
   }),
   live("ottla.queue.results", "boolean", "false", {

@@ -49,7 +49,7 @@ const work = defineCommand({
       },
       priorities: {
         kind: "boolean",
-        brief: "Jobs start by their priority, and tenants take turns; the group keeps this rule",
+        brief: "Jobs start by their priority, and tenants share workers; the group keeps this rule",
         optional: true,
       },
       results: {

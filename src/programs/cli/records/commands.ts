@@ -30,7 +30,7 @@ export const produceCommand = defineCommand({
         "number",
         "In a queue with priorities, lower numbers go first; default: 0",
       ),
-      tenant: text("name", "In a queue with priorities, the tenants of one priority take turns"),
+      tenant: text("name", "In a queue with priorities, the tenants of one priority share workers"),
       null: { kind: "boolean", brief: "Store empty values as null (tombstones)", default: false },
       file: text("path", "Store this file as one record"),
       schema: toggle("Values are JSON; encode them with the latest schema of the subject TOPIC-value"),

@@ -130,7 +130,9 @@ const tenantSchema = v.pipe(
       v.check((tenant) => problemOfJobFields({ topic: "", value: null, tenant }) === undefined, tenantForm),
     ),
   ),
-  v.description(`In a queue with priorities, the tenants of one priority take turns. At most ${tenantBytesMax} bytes.`),
+  v.description(
+    `In a queue with priorities, the tenants of one priority share workers. At most ${tenantBytesMax} bytes.`,
+  ),
 )
 
 const recordEntries = {
