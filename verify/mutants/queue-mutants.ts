@@ -53,7 +53,7 @@ export const queueMutants: readonly Mutant[] = [
   ofJobs(
     "each broker counts the places of tenants alone",
     "client/queue/share-member.js",
-    "this.reports.forFetchOf(session, fetching, nowMs)",
+    "this.reports.forFetchOf(session, this.routes.fetching, nowMs)",
     "[]",
     withPlaces,
   ),

@@ -41,6 +41,7 @@ import { patiently } from "../admin/patiently.js"
 import { Attempts, attemptsDefault } from "./run-setup.js"
 import { Job, RunningJobs } from "./running-jobs.js"
 import type { ShareMember, Taker } from "./share-member.js"
+import { SlowJobs } from "./slow-jobs.js"
 import { StartGate } from "./start-gate.js"
 import { storeLetter } from "./store-letter.js"
 import { isUndecodable, UndecodableJobs } from "./undecodable-jobs.js"
@@ -88,6 +89,7 @@ export class QueueRun implements Taker {
   readonly #excused = new WeakMap<Lock, { readonly sinceMs: number; readonly error: string }>()
   readonly #gate: StartGate
   readonly #ahead: FetchAhead
+  readonly #slow = new SlowJobs()
   readonly #stopping = new AbortController()
   /** Aborts when the time for the last handlers is over. */
   readonly #ended = new AbortController()
@@ -158,8 +160,12 @@ export class QueueRun implements Taker {
   }
 
   get ahead(): number {
-    if (!this.#gate.mayHoldMore || this.#stopping.signal.aborted) return 0
-    return this.#ahead.countAt(this.parts.env.clock.monotonicMs(), this.#jobs.oldest?.startedMs)
+    if (this.parts.member.hasTenants && this.hasSlowJobs) return 0
+    return this.#gate.mayHoldMore && !this.#stopping.signal.aborted ? this.#ahead.count : 0
+  }
+
+  get hasSlowJobs(): boolean {
+    return this.#slow.existAt(this.parts.env.clock.monotonicMs(), this.#jobs.oldest?.startedMs)
   }
 
   get isStopping(): boolean {
@@ -401,7 +407,10 @@ export class QueueRun implements Taker {
 
   #free(job: Job): void {
     this.#jobs.remove(job)
-    this.#ahead.ended(job, this.parts.env.clock.monotonicMs())
+    const nowMs = this.parts.env.clock.monotonicMs()
+    // A worker that fetched ahead would take even more of the jobs that only others can decode.
+    this.#ahead.ended(job.first.lock, job.isDeclined ? Number.POSITIVE_INFINITY : nowMs - job.startedMs)
+    this.#slow.ended(job.startedMs, nowMs)
     this.#gate.ended(job.first)
   }
 }

@@ -7,7 +7,7 @@
  */
 import type { Env, Timer } from "../../core/env/env.js"
 import { type Deferred, deferred, within } from "../../core/env/waiting.js"
-import { isForOtherGroup, priorityHeader, tenantHeader, tenantIdOf } from "../../core/protocol/job-headers.js"
+import { isForOtherGroup, noTenant, priorityHeader, tenantHeader, tenantIdOf } from "../../core/protocol/job-headers.js"
 import type { TenantReport } from "../../core/protocol/messages/share-fetch.js"
 import { notBeforeHeader, parseNotBefore } from "../../core/protocol/not-before.js"
 import { contentBytesOf } from "../../core/protocol/record-outline.js"
@@ -50,6 +50,8 @@ export interface Taker {
   readonly wanted: number
   /** Further records of a backlog that it will want within `aheadMsMax`. */
   readonly ahead?: number
+  /** See `slow-jobs.ts`. Default: true. */
+  readonly hasSlowJobs?: boolean
   /** Monotonic time after which fetches do not wait for records. */
   readonly untilMs: number
   /** Called with at most `wanted` records. */
@@ -97,6 +99,8 @@ export class ShareMember implements SessionHost, KeeperHost {
   attempts: { readonly count: number } | undefined
   /** The worker has named this rule. */
   hasPriorities = false
+  /** It has got a record with a tenant. */
+  hasTenants = false
   /** Called once, for the first record with a priority or a tenant. */
   onPriority: (() => unknown) | undefined
   readonly results: ResultReports | undefined
@@ -194,19 +198,17 @@ export class ShareMember implements SessionHost, KeeperHost {
     for (const [isSo, { resolve }] of this.#awaited) if (isSo() && this.#awaited.delete(isSo)) resolve()
   }
 
-  get #fetchesAhead(): boolean {
-    return [...this.takers].some(({ ahead = 0 }) => ahead > 0)
+  get #passesReports(): boolean {
+    if (!this.hasTenants || this.routes.fetching.length <= 1) return false
+    return [...this.takers].some(({ hasSlowJobs = true }) => hasSlowJobs)
   }
 
   otherTenants(session: ShareSession, nowMs: number): TenantReport[] | undefined {
-    const { fetching } = this.routes
-    if (fetching.length <= 1) return undefined
-    // While all jobs are quick, no tenant keeps a place for long, and full fetches matter more.
-    return this.#fetchesAhead ? [] : this.reports.forFetchOf(session, fetching, nowMs)
+    return this.#passesReports ? this.reports.forFetchOf(session, this.routes.fetching, nowMs) : undefined
   }
 
   #followAhead(nowMs: number): void {
-    const waits = this.#ready.length > 0 && this.#fetchesAhead
+    const waits = this.#ready.length > 0 && [...this.takers].some(({ ahead = 0 }) => ahead > 0)
     this.#aheadUntilMs = waits ? this.#aheadUntilMs || nowMs + aheadMsMax : 0
   }
 
@@ -226,7 +228,7 @@ export class ShareMember implements SessionHost, KeeperHost {
     const isSatisfied = wanted === 0
     // Sessions that have lost their partitions can still have a fetch in flight.
     for (const { assignedCount, asked = 0 } of routes.all) if (assignedCount === 0) wanted -= asked
-    const needsReports = wanted > 0 && hasBacklog && routes.fetching.length > 1 && !this.#fetchesAhead
+    const needsReports = wanted > 0 && hasBacklog && this.#passesReports
     const reportedMs = needsReports ? this.reports.renew(routes.fetching, nowMs) : 0
     // The acknowledgements share the next fetch.
     if (reportedMs > nowMs) return reportedMs
@@ -290,6 +292,7 @@ export class ShareMember implements SessionHost, KeeperHost {
         if (record === undefined || isForOtherGroup(stored, groupId)) return lock.acknowledge(Ack.accept)
         records++
         lock.tenantId = tenantIdOf(record)
+        this.hasTenants ||= lock.tenantId !== noTenant
         if (this.onPriority !== undefined && record.headers.some(isRank)) {
           this.onPriority()
           this.onPriority = undefined

@@ -37,7 +37,7 @@ export interface SessionHost {
   readonly keepLocksMs: number
   readonly detached: DetachedLocks
   readonly reports: TenantReports
-  /** What other brokers have reported. Undefined: the member fetches from no other broker. */
+  /** What other brokers have reported. Undefined: the member needs no reports. */
   otherTenants(session: ShareSession, nowMs: number): TenantReport[] | undefined
   /** The bytes may be kept. `sinceMs`: the locks have not begun before this time. */
   acquired(partition: SharePartition, bytes: Buffer, ranges: readonly AcquiredRange[], sinceMs: number): void

@@ -34,11 +34,6 @@ test("a broker gets the reports of the others, without the jobs that have ended 
   assert.deepEqual(reports.forFetchOf(b, sessions, reportMs.valid + 1), [])
 })
 
-test("no report is asked for while brokers report no tenants", () => {
-  const { a, reports, sessions } = site()
-  assert.deepEqual([reports.renew(sessions, 10_000), a.asked], [0, undefined])
-})
-
 test("places wait for new reports, and sooner if tenants compete", () => {
   for (const [otherTenant, freshMs] of [
     [1, reportMs.fresh],

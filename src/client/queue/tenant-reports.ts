@@ -80,7 +80,6 @@ export class TenantReports {
 
   #askOld(sessions: readonly Reporter[], nowMs: number): void {
     const all = sessions.flatMap((session) => this.#reports.get(session)?.tenants ?? [])
-    if (all.length === 0) return
     const isContest =
       all.some(({ isReady, running }) => isReady && running > 0) &&
       all.some(({ tenantId }) => tenantId !== all[0]!.tenantId)

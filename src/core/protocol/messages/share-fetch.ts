@@ -48,7 +48,7 @@ export const shareFetch = api({
     // Above 0 only from Ottla's workers. In a queue their locks stay this long after the connection has closed, and
     // their batches have only the acquired records.
     keepLocksMs: int32({ taggedVersions: "0+", tag: 10_000, default: 0 }),
-    // Only from Ottla's workers that fetch from several brokers. They pass on what the other brokers have reported.
+    // Only from Ottla's workers that fetch slow jobs from several brokers. They pass on the other brokers' reports.
     wantsTenants: bool({ taggedVersions: "0+", tag: 10_001, default: false }),
     otherTenants: array(tenantReport, { taggedVersions: "0+", tag: 10_002 }),
   },
