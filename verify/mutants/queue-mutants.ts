@@ -29,6 +29,7 @@ const ofOutcomes = (name: string, file: string, find: string, replace: string, s
 
 const [withResults, withPriorities] = ['"results":true', '"priorities":true']
 const withPlaces = '"places":{'
+const withTinyBudget = '"budget":"tiny"'
 const calm = '"faults":"calm"'
 
 export const queueMutants: readonly Mutant[] = [
@@ -66,8 +67,24 @@ export const queueMutants: readonly Mutant[] = [
   ofJobs(
     "a running job gets no successor",
     "broker/share/unique-jobs.js",
-    "if (this.#isTaken(before)) this.#precedes(key, before)",
-    "if (this.#isTaken(before)) return window.drop(offset)",
+    "if (window.isTaken(before)) this.#precedes(key, before)",
+    "if (window.isTaken(before)) return window.drop(offset)",
+  ),
+  {
+    ...ofJobs(
+      "a job passes those of its key that are aside",
+      "broker/share/kept-jobs.js",
+      "this.#filter.mayHave(name)",
+      "false",
+    ),
+    story: withTinyBudget,
+  },
+  ofOutcomes(
+    "a waiter does not look for jobs that are aside",
+    "job-states",
+    "!scan.ask(name)",
+    "false",
+    withTinyBudget,
   ),
   ofJobs(
     "a new leader reads only new keys",

@@ -1,19 +1,27 @@
-/** Knows where the outcome of each key is in one results topic, on its leader. It reads the log when it is asked. */
+/**
+ * Knows where the outcome of each key is in one results topic, on its leader. It reads the log when it is asked.
+ *
+ * Beyond its budget it forgets the oldest outcomes, and searches the whole log for the keys that need them.
+ */
 import type { LeaderEpoch, Offset } from "../../core/base/ids.js"
 import type { Env } from "../../core/env/env.js"
 import { within } from "../../core/env/waiting.js"
+import { reachedForMs } from "../../core/observe/budget.js"
 import type { RecordView } from "../../core/protocol/record-batch.js"
 import type { Partition } from "../replication/partition.js"
+import { AskedKeys } from "../share/asked-keys.js"
 import { Chunk } from "../share/chunk.js"
 import type { ChunkReader } from "../share/chunk-reader.js"
-import { endings, type FoundOutcome, type OutcomeFacts, type WantedOutcome } from "../share/outcome-contract.js"
+import type { BudgetHolder, BudgetShare, JobBudget } from "../share/job-budget.js"
+import type { FoundOutcome, WantedOutcome } from "../share/outcome-contract.js"
+import { type Entry, entryFor, merged, OutcomeEntries } from "./outcome-entries.js"
 import { detailsOf, factsOf } from "./outcome-records.js"
 
-interface Entry extends OutcomeFacts {
-  /** Of its record. */
-  readonly at: Offset
-  /** The last earlier job that has ended by itself. Its waiter may not have asked again yet. */
-  ranBefore: Entry | undefined
+export interface IndexHost {
+  readonly groupId: string
+  readonly chunks: Pick<ChunkReader, "read">
+  readonly budget: JobBudget
+  onBroken(error: unknown): void
 }
 
 const readBytes = 256 << 10
@@ -25,37 +33,42 @@ const valueBytesMax = 8 << 20
 /** So that a new iterator, which passes all deleted entries again, is rarely needed. */
 const trimmedShare = 1 / 16
 
-function isEarlier(a: Entry, b: Entry): boolean {
-  if (a.source !== b.source) return false
-  const isRedriven = a.redriven >= 0 || (b.redriven >= 0 && a.offset === b.offset)
-  const order = (isRedriven ? 0 : a.jobEpoch - b.jobEpoch) || a.offset - b.offset
-  // The offsets of two redrives can be those of different topics, so the later record counts.
-  if (order === 0 && a.redriven !== b.redriven) return a.redriven < 0
-  // A handler that has skipped a repeated job must not replace its result.
-  if (order === 0 && a.ending === "unreported" && b.ending === "done") return true
-  return (order || a.epoch - b.epoch) < 0
-}
-
-export class OutcomeIndex {
+export class OutcomeIndex implements BudgetHolder {
   readonly leaderEpoch: LeaderEpoch
-  /** The oldest record first. */
-  readonly #entries = new Map<string, Entry>()
-  /** Equal texts share their memory. */
-  readonly #sources = new Map<string, string>()
+  readonly groupId: string
+  readonly asideJobs = 0
+  readonly #share: BudgetShare
+  #entries: OutcomeEntries
+  /** These entries come from all records of their keys. */
+  readonly #asked: AskedKeys<{ entry: Entry | undefined }>
   /** All records before it are read. */
   #offset: Offset = 0
-  /** Outcomes before it may be missing. */
-  #completeFrom: Offset = 0
+  /** Any record before it may be replaced by a damaged one. */
+  #damagedEnd: Offset = 0
   #reading: Promise<void> | undefined
+  #searching: Promise<void> | undefined
+  #searchedMs = Number.NEGATIVE_INFINITY
+  #isStopped = false
 
   constructor(
     private readonly env: Env,
     readonly partition: Partition,
-    private readonly chunks: ChunkReader,
-    private readonly entriesMax: () => number,
-    private readonly onBroken: (error: unknown) => void,
+    private readonly host: IndexHost,
   ) {
     this.leaderEpoch = partition.leaderEpoch
+    this.groupId = host.groupId
+    this.#share = host.budget.join(this)
+    this.#entries = new OutcomeEntries(this.#share)
+    this.#asked = new AskedKeys(env.clock, this.#share)
+  }
+
+  get wantsMore(): boolean {
+    return this.#entries.forgottenEnd > this.partition.logStartOffset
+  }
+
+  get slowness(): string | undefined {
+    if (this.env.clock.monotonicMs() - this.#searchedMs >= reachedForMs) return undefined
+    return `${this.partition.topic} is searched for outcomes beyond its part of the broker's memory`
   }
 
   async find(questions: readonly WantedOutcome[]): Promise<FoundOutcome[]> {
@@ -64,17 +77,20 @@ export class OutcomeIndex {
     const found: FoundOutcome[] = questions.map(() => "again")
     if (!partition.offsets.knowsCommitted) return found
     if (this.#offset < highWatermark) {
-      this.#reading ??= this.#read().catch(this.onBroken)
+      this.#reading ??= this.#read().catch(this.host.onBroken)
       await within(this.env.timers, waitMsMax, this.#reading)
       if (this.#offset < highWatermark) return found
     }
-    const missing = this.#completeFrom > partition.logStartOffset ? "forgotten" : "none"
-    const wanted = Map.groupBy(questions.keys(), (index) => this.#entryFor(questions[index]!)?.at ?? -1)
+    const places = questions.map((each) => this.#placeOf(each))
+    if (this.#asked.hasWanted) this.#searching ??= this.#search().catch(this.host.onBroken)
+    const missing = this.#damagedEnd > partition.logStartOffset ? "forgotten" : "none"
+    const placed = questions.keys().filter((index) => places[index] !== undefined)
+    const wanted = Map.groupBy(placed, (index) => places[index]!)
     let [bytes, readEnd] = [0, 0]
     for (const first of [...wanted.keys()].sort((a, b) => a - b)) {
       if (first < partition.logStartOffset) for (const index of wanted.get(first)!) found[index] = missing
       if (first < Math.max(readEnd, partition.logStartOffset) || bytes >= valueBytesMax) continue
-      const chunk = await this.chunks.read(partition, first, 1, "read_uncommitted")
+      const chunk = await this.host.chunks.read(partition, first, 1, "read_uncommitted")
       if (!(chunk instanceof Chunk)) break
       for (const { offset, record } of chunk.recordsFrom(first))
         for (const index of wanted.get(offset) ?? []) {
@@ -88,70 +104,99 @@ export class OutcomeIndex {
     return found
   }
 
-  /** Forgets the oldest outcomes beyond the budget. */
-  trim(): void {
-    const max = this.entriesMax()
-    if (this.#entries.size <= max) return
-    for (const [key, { at }] of this.#entries) {
-      if (this.#entries.size <= Math.ceil(max * (1 - trimmedShare))) return
-      this.#entries.delete(key)
-      this.#completeFrom = Math.max(this.#completeFrom, at + 1)
-    }
+  shrink(): void {
+    this.#entries.shrinkTo(this.#share.target() * (1 - trimmedShare))
   }
 
-  #entryFor({ key, awaited, logEnd }: WantedOutcome): Entry | undefined {
-    const entry = this.#entries.get(key)
-    if (awaited < 0 || entry?.ranBefore === undefined) return entry
-    return entry.offset >= logEnd && entry.ranBefore.offset >= awaited ? entry.ranBefore : entry
+  stop(): void {
+    this.#isStopped = true
+    this.#share.leave()
+  }
+
+  /** The offset of the outcome's record, or -1. Undefined: a search must find it. */
+  #placeOf(wanted: WantedOutcome): Offset | undefined {
+    const entry = this.#entries.find(wanted, this.partition.logStartOffset)
+    if (entry !== "unsure") return entry?.at ?? -1
+    const asked = this.#asked.ask(wanted.key)
+    return asked && (entryFor(asked.entry, wanted)?.at ?? -1)
   }
 
   async #read(): Promise<void> {
-    const { env, partition } = this
-    const end = partition.highWatermark
-    this.#offset = Math.max(this.#offset, partition.logStartOffset)
-    if (end - this.#offset > this.entriesMax()) this.#restartAt(end - this.entriesMax())
+    const end = this.partition.highWatermark
     // The caller stores the promise first.
     await undefined
-    while (this.#offset < end) {
-      const chunk = await this.chunks.read(partition, this.#offset, readBytes, "read_uncommitted")
-      if (!(chunk instanceof Chunk)) break
-      for (const { offset, record } of chunk.recordsFrom(this.#offset))
-        if (record === undefined) this.#restartAt(offset + 1)
-        else this.#add(record)
-      this.#offset = chunk.last + 1
-      this.trim()
-      // A read from memory does not let other requests run.
-      if (this.#offset < end) await env.longWork.pause()
-    }
+    await this.#visit(this.#offset, () => end, {
+      record: (offset, record) => (record === undefined ? this.#restartAt(offset + 1) : this.#add(record)),
+      passed: (offset) => {
+        this.#offset = offset
+        if (this.#share.bytes > this.#share.limit) this.shrink()
+      },
+    })
     this.#reading = undefined
   }
 
-  /** Any of the records before the offset may replace a known outcome. */
+  /** Each round reads the log once for all keys that were asked for before it. */
+  async #search(): Promise<void> {
+    await undefined
+    while (this.#asked.hasWanted && !this.#isStopped) {
+      const keys = this.#asked.beginRead()
+      const found = new Map<string, Entry>()
+      const isComplete = await this.#visit(this.#damagedEnd, () => this.#offset, {
+        record: (offset, record) => {
+          if (offset >= this.#offset) return
+          if (record === undefined) return this.#restartAt(offset + 1)
+          const key = record.key?.toString("latin1")
+          const facts = key !== undefined && keys.has(key) && factsOf(record)
+          if (facts) found.set(key, merged(found.get(key), this.#entries.entryOf(offset, facts)))
+        },
+        passed: (offset) => {
+          this.#searchedMs = this.env.clock.monotonicMs()
+          if (offset >= this.#offset) this.#asked.endRead((key) => ({ entry: found.get(key) }))
+        },
+      })
+      if (!isComplete) this.#asked.clear()
+    }
+    this.#searching = undefined
+  }
+
+  /** Calls `passed` at once after the records below an offset, and at least once. False: a read has failed. */
+  async #visit(
+    from: Offset,
+    end: () => Offset,
+    visitor: { record(offset: Offset, record: RecordView | undefined): void; passed(offset: Offset): void },
+  ): Promise<boolean> {
+    const { partition } = this
+    for (let offset = from; !this.#isStopped;) {
+      offset = Math.max(offset, partition.logStartOffset)
+      if (offset < end()) {
+        const chunk = await this.host.chunks.read(partition, offset, readBytes, "read_uncommitted")
+        if (!(chunk instanceof Chunk)) break
+        for (const each of chunk.recordsFrom(offset)) visitor.record(each.offset, each.record)
+        offset = chunk.last + 1
+      }
+      visitor.passed(offset)
+      if (offset >= end()) return true
+      // A read from memory does not let other requests run.
+      await this.env.longWork.pause()
+    }
+    return false
+  }
+
+  /** For a damaged record before the offset, which may replace any known outcome. */
   #restartAt(offset: Offset): void {
-    this.#entries.clear()
-    this.#offset = this.#completeFrom = offset
+    if (offset <= this.#damagedEnd) return
+    this.#damagedEnd = offset
+    this.#asked.clear()
+    this.#entries.shrinkTo(0)
+    if (offset > this.#offset) this.#entries = new OutcomeEntries(this.#share)
   }
 
   #add(record: RecordView): void {
     const facts = factsOf(record)
     if (facts === undefined || record.key === null) return
     const key = record.key.toString("latin1")
-    const { offset, jobEpoch, redriven, epoch } = facts
-    // A part of the header's text would keep all of it in memory.
-    const ending = endings.find((each) => each === facts.ending)!
-    const source = this.#sources.getOrInsert(facts.source, facts.source)
-    const entry: Entry = { at: record.offset, source, ending, offset, jobEpoch, redriven, epoch, ranBefore: undefined }
-    const known = this.#entries.get(key)
-    if (known !== undefined && isEarlier(entry, known)) return void noteEarlier(known, entry)
-    if (known?.source === source) for (const each of [known.ranBefore, known]) if (each) noteEarlier(entry, each)
-    if (known !== undefined) this.#entries.delete(key)
-    this.#entries.set(key, entry)
+    const asked = this.#asked.found(key)
+    if (asked !== undefined) asked.entry = merged(asked.entry, this.#entries.entryOf(record.offset, facts))
+    this.#entries.add(key, record.offset, facts)
   }
-}
-
-function noteEarlier(newest: Entry, earlier: Entry): void {
-  const { ranBefore } = newest
-  if (earlier.offset >= newest.offset || (ranBefore && isEarlier(earlier, ranBefore))) return
-  if (earlier.ending !== "cancelled") newest.ranBefore = { ...earlier, ranBefore: undefined }
-  else if (earlier.offset === ranBefore?.offset) newest.ranBefore = undefined
 }

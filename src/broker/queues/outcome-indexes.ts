@@ -1,5 +1,6 @@
-/** Keeps the indexes of the results topics that this broker leads and is asked for. They share one budget equally. */
+/** Keeps the indexes of the results topics that this broker leads and is asked for. */
 import type { LeaderEpoch } from "../../core/base/ids.js"
+import { resultsOfSetting } from "../../core/config/results-topics.js"
 import type { Timer } from "../../core/env/env.js"
 import { locateLeader } from "../requests/leader-lookup.js"
 import type { Services } from "../requests/services.js"
@@ -34,11 +35,15 @@ export class OutcomeIndexes {
     if ("error" in located) return { errorCode: located.error, errorMessage: null }
     let index = this.#indexes.get(topic)
     if (index?.partition !== located.partition || index.leaderEpoch !== leaderEpoch) {
-      const max = () => Math.floor(services.configs.brokerNumber("ottla.queue.unique.keys.max") / this.#indexes.size)
-      index = new OutcomeIndex(services.env, located.partition, new ChunkReader(this.services), max, this.onBroken)
+      index?.stop()
+      index = new OutcomeIndex(services.env, located.partition, {
+        groupId: services.configs.topicValue(topic, resultsOfSetting) ?? topic,
+        chunks: new ChunkReader(this.services),
+        budget: services.shares.budget,
+        onBroken: this.onBroken,
+      })
       this.#indexes.set(topic, index)
       this.#dropUnless(({ partition, leaderEpoch }) => partition.isLeader && partition.leaderEpoch === leaderEpoch)
-      for (const each of this.#indexes.values()) each.trim()
     }
     this.#used.add(topic)
     this.#watch()
@@ -48,10 +53,15 @@ export class OutcomeIndexes {
   stop(): void {
     this.#isStopped = true
     this.#timer?.cancel()
+    this.#dropUnless(() => false)
   }
 
   #dropUnless(isKept: (index: OutcomeIndex) => boolean): void {
-    for (const [topic, index] of this.#indexes) if (!isKept(index)) this.#indexes.delete(topic)
+    for (const [topic, index] of this.#indexes) {
+      if (isKept(index)) continue
+      index.stop()
+      this.#indexes.delete(topic)
+    }
   }
 
   #watch(): void {

@@ -66,8 +66,7 @@ export interface WindowListener {
   unlocked(run: Run): void
   /** A waiting job returns to the window. */
   recalled(offset: Offset): void
-  /** `isStart`: all records before them are finished too. */
-  finished(first: Offset, last: Offset, isStart: boolean): void
+  finished(first: Offset, last: Offset): void
 }
 
 export interface DeliveryOrder extends WindowListener {

@@ -15,8 +15,10 @@ import type { ErrorCode } from "../../core/protocol/errors.js"
 import type { ShareSettings } from "../requests/share-settings.js"
 import type { DeliveryCounts } from "./delivery-counts.js"
 import type { DeliveryOrder } from "./delivery-order.js"
+import { forEachIn } from "./offset-maps.js"
 import {
   attemptsOf,
+  awaitsLetter,
   isFinished,
   type LetterState,
   type Lock,
@@ -33,7 +35,7 @@ import { heldMs, WaitingRecords } from "./waiting-records.js"
 
 export const acknowledgeTypes = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const
 
-/** Of one share partition. Then later records wait. */
+/** Of one share partition. Then later records wait, unless `key-scan.ts` reads them: one may cancel a job. */
 export const waitingRecordsMax = 10_000_000
 /**
  * Further jobs without attempts wait outside the window, until letters can be stored. While so many records wait for
@@ -70,6 +72,8 @@ export interface StateChanges {
 export class DeliveryWindow {
   readonly runs: Runs
   readonly waiting = new WaitingRecords()
+  /** Jobs that are set aside whenever they wait, until `bringBack`. */
+  readonly unchecked = new Set<Offset>()
   /** Numbers of records in each state. */
   readonly sizes: Record<RunState, number> = {
     unread: 0,
@@ -204,19 +208,57 @@ export class DeliveryWindow {
     this.runs.change(offset, offset, (run) => this.#changes.add(this.#wait(run, notBeforeMs)))
   }
 
+  /** Like `enqueue`, but no member gets the job before `bringBack`. */
+  enqueueAside(offset: Offset, notBeforeMs: number): void {
+    this.unchecked.add(offset)
+    this.enqueue(offset, notBeforeMs)
+    this.unchecked.delete(offset)
+  }
+
+  /** No member gets the job before `bringBack`, and this leader takes it for delayed until `fromMs`. */
+  setAside(offset: Offset, fromMs = 0): void {
+    if (this.isTaken(offset)) return void this.unchecked.add(offset)
+    const batch = this.#removeWaiting(offset)
+    this.waiting.addAside({ ...batch, notBeforeMs: Math.max(batch.notBeforeMs, fromMs) })
+  }
+
+  /** For a job in `unchecked`. */
+  bringBack(offset: Offset): void {
+    const batch = this.unchecked.delete(offset) ? this.waiting.removeAt(offset) : undefined
+    if (batch !== undefined) this.#addWaiting(batch)
+  }
+
+  /** Call it before the order is replaced, because that is not told. */
+  bringAllBack(): void {
+    this.unchecked.clear()
+    this.waiting.endAside()
+  }
+
+  /** Stores a later time for an available or waiting job. */
+  postpone(offset: Offset, notBeforeMs: number): void {
+    const batch = { ...this.#removeWaiting(offset), notBeforeMs }
+    this.#addWaiting(batch)
+    this.#changes.add(batch)
+  }
+
+  /** A worker has it, or its dead letter is being stored. */
+  isTaken(offset: Offset): boolean {
+    const run = offset < this.runs.start ? undefined : this.runs.at(offset)
+    return run !== undefined && (run.state === "acquired" || awaitsLetter(run))
+  }
+
   /** Archives a record that is not acquired. */
   drop(offset: Offset): void {
     const batch = this.waiting.removeAt(offset)
     if (batch === undefined) return void this.skip(offset, offset)
     const finished = { deliveryState: stored.passed, deliveryCount: joinedDeliveryCount, uncounted: 0, notBeforeMs: 0 }
     this.#changes.add({ ...batch, ...finished, declines: 0 })
-    this.#finished(offset, offset, false)
+    this.#finished(offset, offset)
   }
 
   /** Keeps an available or waiting record from members until the result is called. */
   hold(offset: Offset): () => void {
-    this.#waitIfAvailable(offset)
-    const batch = this.waiting.removeAt(offset)!
+    const batch = this.#removeWaiting(offset)
     this.#addWaiting({ ...batch, notBeforeMs: heldMs })
     return () => {
       if (this.waiting.removeAt(offset) !== undefined) this.#addWaiting(batch)
@@ -255,7 +297,7 @@ export class DeliveryWindow {
         run.deliveryCount = deliveryCount
         run.uncounted = uncounted
         run.declines = declines
-        run.wasInterrupted = notBeforeMs === endedMs.interrupted
+        run.wasInterrupted = notBeforeMs === endedMs.interrupted && deliveryCount > 0
         run.unit = { last: lastOffset, size: sizeOf(run) }
         this.#setWaited(run, notBeforeMs)
         this.#move(run, "available")
@@ -330,7 +372,7 @@ export class DeliveryWindow {
     this.onFinishing?.(run, outcome === "accepted")
     this.#close(run, state)
     this.#store(run, stored[state])
-    this.#finished(run.first, run.last, false)
+    this.#finished(run.first, run.last)
   }
 
   /** The log has deleted the records below `offset`. Returns the number of unfinished ones among them. */
@@ -338,7 +380,7 @@ export class DeliveryWindow {
     if (offset <= this.runs.start) return 0
     const count = offset - this.runs.start
     const finishedBefore = this.#finishedCount
-    this.#finished(this.runs.start, offset - 1, true)
+    this.#finished(this.runs.start, offset - 1)
     this.waiting.removeBelow(offset)
     this.#removeBelow(offset)
     const unfinished = count - (finishedBefore - this.#finishedCount)
@@ -408,19 +450,36 @@ export class DeliveryWindow {
     return batch
   }
 
+  /** The job keeps the time for which it has waited. */
   #waitIfAvailable(offset: Offset): void {
     if (this.runs.at(offset)!.state !== "available") return
-    this.runs.change(offset, offset, (run) => this.#wait(run, endedMsOf(run)))
+    this.runs.change(offset, offset, (run) => {
+      const hasTime = run.notBeforeMs > (run.deliveryCount === 0 ? 0 : endedMs.released)
+      this.#wait(run, hasTime ? run.notBeforeMs : endedMsOf(run))
+    })
+  }
+
+  #removeWaiting(offset: Offset): StateBatch {
+    this.#waitIfAvailable(offset)
+    return this.waiting.removeAt(offset)!
   }
 
   #addWaiting(batch: StateBatch, keepsTurn = false): void {
-    this.waiting.add(batch)
-    this.order.waits(batch, keepsTurn)
+    const { firstOffset, lastOffset } = batch
+    if (this.unchecked.size > 0 && firstOffset < lastOffset)
+      for (let at = firstOffset; at <= lastOffset; at++)
+        this.#addWaiting({ ...batch, firstOffset: at, lastOffset: at }, keepsTurn)
+    else if (this.unchecked.has(firstOffset)) this.waiting.addAside(batch)
+    else {
+      this.waiting.add(batch)
+      this.order.waits(batch, keepsTurn)
+    }
   }
 
-  #finished(first: Offset, last: Offset, isStart: boolean): void {
+  #finished(first: Offset, last: Offset): void {
+    forEachIn(this.unchecked, first, last, (offset) => this.unchecked.delete(offset))
     this.onFinished?.(first, last)
-    this.order.finished(first, last, isStart)
+    this.order.finished(first, last)
   }
 
   #setWaited(run: Run, notBeforeMs: number): void {

@@ -134,7 +134,7 @@ export class JobCensus {
     const endOffset = this.loaded.endOffset()
     const { maxLocks } = window.rules()
     if (letterFailure !== undefined) return `dead letters cannot be stored: ${letterFailure.message}`
-    if (window.waiting.count >= waitingRecordsMax)
+    if (window.waiting.count >= waitingRecordsMax && window.runs.end < endOffset)
       return `the partition has reached its limit of ${waitingRecordsMax} waiting jobs. Add partitions`
     if (window.inFlight >= maxLocks)
       return `${maxLocks} records are in flight (share.partition.max.record.locks), from offset ${window.runs.start} on`

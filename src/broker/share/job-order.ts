@@ -2,21 +2,20 @@
  * Orders the waiting jobs of one partition in a queue with priorities, and counts the running ones of each tenant.
  * A job that becomes ready joins the end of its priority and tenant. `job-choice.ts` chooses among the tenants.
  *
- * Nothing is stored: `key-scan.ts` notes each unfinished job again at a new leader. Jobs beyond the budget keep the
- * order of the log, and get every second fetch.
+ * Nothing is stored: `key-scan.ts` notes each unfinished job again at a new leader. The order ignores the jobs that
+ * are not noted, such as those beyond the budget.
  */
 import { Heap, type Ranked } from "../../core/base/heap.js"
 import type { Offset } from "../../core/base/ids.js"
 import { type Linked, Ring } from "../../core/base/ring.js"
-import { noTenant, priorityOf, type TenantId, tenantIdOf, tenantOf } from "../../core/protocol/job-headers.js"
+import { priorityOf, type TenantId, tenantIdOf, tenantOf } from "../../core/protocol/job-headers.js"
 import type { RecordView } from "../../core/protocol/record-batch.js"
-import { StateBatches } from "../coordinator/share/state-batches.js"
+import type { BudgetShare } from "./job-budget.js"
 import type { ReadyLane, ReadyLevel } from "./job-choice.js"
 import { forEachIn } from "./offset-maps.js"
 import type { RunningTenants } from "./running-tenants.js"
 import type { StateBatch } from "./state-client.js"
 import { endedMs } from "./stored-runs.js"
-import type { KeyBudget } from "./unique-jobs.js"
 
 /** It is in its lane while it is ready, in the heap while it is delayed, and in neither while a worker has it. */
 interface Job extends Linked<Job>, Ranked {
@@ -67,10 +66,12 @@ export interface ReadyJobs {
   readonly tenants: { readonly tenant: string; readonly ready: number }[]
 }
 
-/** One fetch gets at most so many jobs beyond the budget. */
-const unorderedMax = 1000
 const noHeaders = { headers: [] }
-const laneName = (priority: number, tenant: string): string => `${priority} ${tenant}`
+export const laneName = (priority: number, tenant: string): string => `${priority} ${tenant}`
+/** The memory of a job with its entry in a map. */
+export const orderedJobBytes = 130
+/** The memory of a lane, which can have a level of its own, and of two texts. */
+export const laneBytesOf = (tenant: string): number => 250 + 4 * tenant.length
 
 export class JobOrder {
   readonly #jobs = new Map<Offset, Job>()
@@ -79,21 +80,15 @@ export class JobOrder {
   readonly #levels = new Heap<Level>()
   readonly #delayed = new Heap<Job>()
   readonly #running = new Set<Job>()
-  /** The waiting jobs beyond the budget. */
-  readonly #unordered = new StateBatches()
-  #isTurnOfUnordered = false
-  /** All unfinished jobs below it are noted. */
-  #end: Offset = 0
   #readyCount = 0
-  #wallMs: number = endedMs.released
 
   constructor(
-    private readonly budget: KeyBudget,
+    private readonly share: Pick<BudgetShare, "add">,
     private readonly tenants: RunningTenants,
   ) {}
 
-  get hasUnordered(): boolean {
-    return this.#unordered.size > 0
+  has(offset: Offset): boolean {
+    return this.#jobs.has(offset)
   }
 
   /** The number of tenants that take turns now. */
@@ -102,24 +97,21 @@ export class JobOrder {
   }
 
   /** `record` is undefined if it is damaged. */
-  note(offset: Offset, record: RecordView | undefined, jobsMax: number): void {
-    this.#end = offset + 1
-    if (this.budget.used >= jobsMax) return
+  note(offset: Offset, record: RecordView | undefined): void {
     const job = record ?? noHeaders
     const [priority, tenant] = [priorityOf(job), tenantOf(job)]
     const newLane = () => new Lane(priority, tenant, tenantIdOf(job))
     const lane = this.#lanes.getOrInsertComputed(laneName(priority, tenant), newLane)
-    lane.unfinished++
     this.#jobs.set(offset, { offset, lane, rank: 0, heapIndex: -1, previous: undefined, next: undefined })
-    this.budget.used++
+    this.share.add(orderedJobBytes + (lane.unfinished++ === 0 ? laneBytesOf(tenant) : 0))
   }
 
   /** The jobs wait for the time of the batch. `keepsTurn`: without a delay, they are first for their tenant. */
   place(batch: StateBatch, keepsTurn = false): void {
-    for (let offset = batch.firstOffset; offset <= batch.lastOffset && offset < this.#end; offset++) {
+    for (let offset = batch.firstOffset; offset <= batch.lastOffset; offset++) {
       const job = this.#remove(offset)
-      if (job === undefined) this.#unordered.add([{ ...batch, firstOffset: offset, lastOffset: offset }])
-      else if (batch.notBeforeMs > endedMs.released) {
+      if (job === undefined) continue
+      if (batch.notBeforeMs > endedMs.released) {
         job.rank = batch.notBeforeMs
         this.#delayed.add(job)
       } else {
@@ -131,34 +123,26 @@ export class JobOrder {
 
   /** Makes the jobs ready whose time has come. Returns the wall time at which the next one is due. */
   advance(wallMs: number): number {
-    this.#wallMs = wallMs
     for (let job = this.#delayed.first; job !== undefined && job.rank <= wallMs; job = this.#delayed.first) {
       this.#delayed.remove(job)
       this.#addReady(job)
     }
-    const times = [this.#delayed.first?.rank ?? Number.POSITIVE_INFINITY, this.#unordered.earliestMs()]
-    return Math.min(...times.filter((ms) => ms > wallMs))
+    return this.#delayed.first?.rank ?? Number.POSITIVE_INFINITY
   }
 
   /** The number of ready jobs, up to `max`. */
   readyUpTo(max: number): number {
-    return this.#readyCount >= max ? max : this.#readyCount + this.#dueUnordered(max - this.#readyCount).length
+    return Math.min(this.#readyCount, max)
   }
 
   /** The ready jobs by their priorities. The order must not change while they are read. */
   *levels(): Generator<ReadyLevel, undefined> {
-    const offsets = () => this.#dueUnordered(unorderedMax).values()
-    const unordered: ReadyLevel = { priority: 0, lanes: () => [{ tenantId: noTenant, offsets }] }
-    const isDue = this.#dueUnordered(1).length > 0
-    if (isDue && this.#isTurnOfUnordered) yield unordered
     yield* this.#levels.ascending()
-    if (isDue && !this.#isTurnOfUnordered) yield unordered
   }
 
   /** The job no longer waits, and its tenant has had its turn. */
   take(offset: Offset): void {
     const lane = this.#remove(offset)?.lane
-    this.#isTurnOfUnordered = lane !== undefined
     if (lane === undefined || lane.size === 0) return
     const level = this.#levelsByPriority.get(lane.priority)!
     level.remove(lane)
@@ -170,18 +154,16 @@ export class JobOrder {
     forEachIn(this.#jobs, first, last, (offset) => this.#setRunning(this.#jobs.get(offset)!, isRunning))
   }
 
-  /** The jobs are finished. `isStart`: so are all before them. */
-  forget(first: Offset, last: Offset, isStart: boolean): void {
+  /** The jobs are finished or set aside. */
+  forget(first: Offset, last: Offset): void {
     forEachIn(this.#jobs, first, last, (offset) => {
       const job = this.#remove(offset)!
       const { lane } = job
       this.#setRunning(job, false)
       this.#jobs.delete(offset)
       if (--lane.unfinished === 0) this.#lanes.delete(laneName(lane.priority, lane.tenant))
-      this.budget.used--
+      this.share.add(-orderedJobBytes - (lane.unfinished === 0 ? laneBytesOf(lane.tenant) : 0))
     })
-    if (isStart) this.#unordered.removeBelow(last + 1)
-    else if (first === last) this.#unordered.removeAt(first)
   }
 
   /** The `max` best priorities and the `max` largest tenants. */
@@ -202,7 +184,6 @@ export class JobOrder {
   }
 
   stop(): void {
-    this.budget.used -= this.#jobs.size
     for (const job of this.#running) this.#setRunning(job, false)
   }
 
@@ -211,13 +192,6 @@ export class JobOrder {
     if (isRunning) this.#running.add(job)
     else this.#running.delete(job)
     this.tenants.change(job.lane.tenantId, isRunning ? 1 : -1)
-  }
-
-  #dueUnordered(max: number): Offset[] {
-    const found: Offset[] = []
-    for (const { firstOffset, lastOffset } of this.hasUnordered ? this.#unordered.until(this.#wallMs) : [])
-      for (let offset = firstOffset; offset <= lastOffset; offset++) if (found.push(offset) >= max) return found
-    return found
   }
 
   #addReady(job: Job): void {
@@ -230,11 +204,11 @@ export class JobOrder {
     if (level.size === 1) this.#levels.add(level)
   }
 
-  /** Takes a job out of its place. Undefined: it is beyond the budget. */
+  /** Takes a job out of its place. Undefined: it is not noted. */
   #remove(offset: Offset): Job | undefined {
     const job = this.#jobs.get(offset)
-    if (job === undefined) this.#unordered.removeAt(offset)
-    else if (job.heapIndex >= 0) this.#delayed.remove(job)
+    if (job === undefined) return undefined
+    if (job.heapIndex >= 0) this.#delayed.remove(job)
     else if (job.next !== undefined) this.#removeReady(job)
     return job
   }

@@ -56,19 +56,21 @@ export async function findJobs(
   if (scanning !== undefined) await within(env.timers, waitMsMax, scanning)
   const { scan } = keeper
   if (scan?.jobs === undefined) return notLeading
-  const { hasUntracked } = scan
   const jobs: JobAnswer[] = []
   /** `below`: outcomes from this offset on belong to jobs that may be unfinished. */
   const open: (WantedOutcome & { at: number; below: Offset; isUnfinished: boolean })[] = []
   for (const { key, awaited, logEnd: firstEnd } of questions) {
     const name = nameOf(key)
+    if (!scan.ask(name)) {
+      jobs.push(answerOf("again"))
+      continue
+    }
     const [oldest] = scan.jobs.unfinishedOf(name)
     const isRead = scan.offset >= (firstEnd < 0 ? logEnd : Math.min(firstEnd, logEnd))
     const at = jobs.length
     if (oldest !== undefined) jobs.push(unfinishedAnswer(loaded, oldest, isRead ? scan.jobs.newestOf(name) : -1))
-    else jobs.push(answerOf(isRead && awaited < 0 && hasUntracked ? "forgotten" : "again"))
-    if (!isRead || jobs[at]!.state === "forgotten" || (oldest !== undefined && (awaited < 0 || oldest <= awaited)))
-      continue
+    else jobs.push(answerOf("again"))
+    if (!isRead || (oldest !== undefined && (awaited < 0 || oldest <= awaited))) continue
     const isUnfinished = oldest !== undefined
     open.push({
       at,

@@ -1,48 +1,49 @@
 /**
- * Reads the unfinished records of a partition up to the end of its log, for `UniqueJobs` and `JobOrder`.
+ * Reads the unfinished records of a partition up to the end of its log, and gives them to `kept-jobs.ts`.
  *
  * Invariant: no job is delivered before the records behind it are read, because one of them may cancel it or go first.
  */
+import { plural } from "../../core/base/format.js"
 import type { Offset } from "../../core/base/ids.js"
-import { pause } from "../../core/env/waiting.js"
-import { errorByCode, Errors } from "../../core/protocol/errors.js"
 import type { RecordView } from "../../core/protocol/record-batch.js"
-import { Chunk, notBeforeOf } from "./chunk.js"
-import { waitingRecordsMax } from "./delivery-window.js"
-import { JobOrder } from "./job-order.js"
+import { pauseAfterFailedRead, readFailureOf } from "./aside-reads.js"
+import { Chunk } from "./chunk.js"
+import { Generations } from "./generations.js"
+import type { BudgetHolder, BudgetShare, JobBudget } from "./job-budget.js"
+import type { JobOrder } from "./job-order.js"
 import { hasEventId } from "./job-origins.js"
+import { type KeptHost, KeptJobs, type KeptRules } from "./kept-jobs.js"
 import type { LoadedPartition } from "./loaded-partition.js"
-import type { RunningTenants } from "./running-tenants.js"
 import { isFinished } from "./runs.js"
 import type { StateBatch } from "./state-client.js"
-import { endedMs } from "./stored-runs.js"
-import { isAppendedAgain, type KeyBudget, UniqueJobs } from "./unique-jobs.js"
+import type { UniqueJobs } from "./unique-jobs.js"
 
 /** A read is small after one that has had only a few unfinished records. */
 const reads = { bytes: 512 << 10, smallBytes: 16 << 10, fewRecords: 4 } as const
 const recordsPerStep = 2000
 const batchesPerLookup = 64
-const failedReadPauseMs = 200
 /** Producers may never rest. A fetch that has waited while the scan reached so many ends of the log is served. */
 const missedEndsMax = 20
 
-export interface ScanHost {
-  /** Each is shared by all partitions of a broker. Jobs with priorities must not take the room of keys. */
-  readonly keys: KeyBudget
-  readonly orderedJobs: KeyBudget
-  readonly tenants: RunningTenants
+export interface ScanHost extends KeptHost {
+  readonly budget: JobBudget
   isAwaited(): boolean
-  onCancelled(offset: Offset): void
   onBroken(error: unknown): void
 }
 
-export class KeyScan {
+export class KeyScan implements BudgetHolder {
+  readonly groupId: string
   readonly jobs: UniqueJobs | undefined
   readonly order: JobOrder | undefined
   /** All records before it are read. */
   offset: Offset
   /** An outbox may have sent one of them. */
   hasEventIds = false
+  readonly #share: BudgetShare
+  readonly #kept: KeptJobs
+  readonly #generations: Generations
+  /** It has read all jobs that the window had at its start. */
+  #hasReachedEnd = false
   #running: Promise<void> | undefined
   #isStopped = false
   #missedEnds = 0
@@ -53,22 +54,20 @@ export class KeyScan {
 
   constructor(
     private readonly loaded: LoadedPartition,
-    stays: "first" | "last" | undefined,
-    readonly hasPriorities: boolean,
+    rules: KeptRules,
     private readonly host: ScanHost,
   ) {
-    this.jobs = stays && new UniqueJobs(loaded.window, stays, host.keys, host.onCancelled)
-    this.order = hasPriorities ? new JobOrder(host.orderedJobs, host.tenants) : undefined
+    this.groupId = loaded.groupId
+    this.#share = host.budget.join(this)
+    this.#kept = new KeptJobs(loaded.window, rules, this.#share, loaded.env.clock, host)
+    this.#generations = new Generations(loaded, this.#kept, this.#share, host.onBroken)
+    this.jobs = this.#kept.jobs
+    this.order = this.#kept.order
     this.offset = loaded.window.runs.start
   }
 
-  get #isFull(): boolean {
-    const { runs, waiting } = this.loaded.window
-    return this.offset >= runs.end && waiting.count >= waitingRecordsMax
-  }
-
   get #hasMore(): boolean {
-    return !this.#isStopped && this.offset < this.loaded.endOffset() && !this.#isFull
+    return !this.#isStopped && this.offset < this.loaded.endOffset()
   }
 
   get mayDeliver(): boolean {
@@ -76,30 +75,38 @@ export class KeyScan {
   }
 
   get obstacle(): string | undefined {
-    return this.#failure ?? this.#budgetText
+    const { slowness } = this
+    return this.#failure ?? this.#generations.failure ?? (slowness && `the queue is slower, because ${slowness}`)
   }
 
-  get hasUntracked(): boolean {
-    const { jobs } = this
-    const range = jobs?.untracked
-    if (range === undefined) return false
-    this.#waiting = []
-    for (
-      range.first = this.#openFrom(range.first);
-      range.first <= range.last;
-      range.first = this.#openFrom(range.first + 1)
-    )
-      if (jobs!.nameAt(range.first) === undefined) return true
-    jobs!.untracked = undefined
-    return false
+  get asideJobs(): number {
+    return this.loaded.window.waiting.asideCount
   }
 
-  get #budgetText(): string | undefined {
-    const most = (what: string) =>
-      `the broker keeps at most ${this.host.keys.max()} ${what} (ottla.queue.unique.keys.max)`
-    if (this.hasUntracked) return `${most("keys")}, so some jobs may run although they are replaced or cancelled`
-    if (this.order?.hasUnordered) return `${most("priorities")}, so some jobs wait in the order of the log`
-    return undefined
+  get wantsMore(): boolean {
+    return this.asideJobs > 0
+  }
+
+  get slowness(): string | undefined {
+    const { topic, partition } = this.loaded.partition
+    if (this.asideJobs === 0) return undefined
+    return `${topic}-${partition} has ${plural(this.asideJobs, "job")} beyond its part of the broker's memory`
+  }
+
+  /** See `KeptJobs.ask`. */
+  ask(name: string): boolean {
+    const isKnown = this.#kept.ask(name)
+    if (!isKnown) void this.catchUp()
+    return isKnown
+  }
+
+  shrink(): void {
+    this.#generations.shrink()
+  }
+
+  /** Locks have ended. */
+  follow(): void {
+    this.#kept.follow()
   }
 
   delivered(): void {
@@ -109,11 +116,14 @@ export class KeyScan {
   /** Reads the new records. Undefined: there are none. */
   catchUp(): Promise<void> | undefined {
     if (this.#running === undefined && this.#hasMore) this.#running = this.#run().catch(this.host.onBroken)
+    if (this.#hasReachedEnd) this.#generations.follow()
     return this.#running
   }
 
   stop(): void {
     this.#isStopped = true
+    this.#generations.stop()
+    this.#share.leave()
     this.jobs?.stop()
     this.order?.stop()
   }
@@ -125,6 +135,7 @@ export class KeyScan {
       do await this.#readNext()
       while (this.#hasMore && this.offset < end)
       this.#missedEnds = host.isAwaited() ? this.#missedEnds + 1 : 0
+      this.#hasReachedEnd = true
       loaded.changed()
     } while (this.#hasMore)
     this.#running = undefined
@@ -137,9 +148,8 @@ export class KeyScan {
     if (this.offset >= endOffset()) return
     const chunk = await read(this.offset, this.#bytes)
     if (!(chunk instanceof Chunk)) {
-      if (chunk !== Errors.NONE)
-        this.#failure = `the keys at offset ${this.offset} cannot be read (${errorByCode(chunk)?.name})`
-      return pause(env.timers, failedReadPauseMs)
+      this.#failure = readFailureOf(this.offset, chunk) ?? this.#failure
+      return pauseAfterFailedRead(this.loaded)
     }
     this.#failure = undefined
     this.#bytes = reads.smallBytes
@@ -154,7 +164,7 @@ export class KeyScan {
 
   #step(records: ReturnType<Chunk["recordsFrom"]>, last: Offset): void {
     const { env, window, groupId, partition } = this.loaded
-    const [wallMs, keysMax, wasBeyond] = [env.clock.wallMs(), this.host.keys.max(), this.#budgetText !== undefined]
+    const [wallMs, limit, wasBeyond] = [env.clock.wallMs(), this.#share.limit, this.wantsMore]
     this.#waiting = []
     for (let [left, open] = [recordsPerStep, 0]; left > 0 && this.offset <= last; left--) {
       const { done, value } = records.next()
@@ -165,26 +175,20 @@ export class KeyScan {
       this.offset = done ? offset : offset + 1
       if (done || this.#openFrom(offset) > offset) continue
       if (++open > reads.fewRecords || offset >= window.runs.end) this.#bytes = reads.bytes
-      this.#add(offset, value.record, wallMs, keysMax)
+      this.#add(offset, value.record, wallMs, limit)
     }
-    this.jobs?.follow()
+    this.#kept.follow()
     window.settle()
-    const line = wasBeyond ? undefined : this.#budgetText
-    if (line !== undefined)
-      env.log.log("warn", line, { groupId, topic: partition.topic, partition: partition.partition })
+    if (this.wantsMore && !wasBeyond)
+      this.host.budget.warn({ groupId, topic: partition.topic, partition: partition.partition })
   }
 
-  #add(offset: Offset, record: RecordView | undefined, wallMs: number, keysMax: number): void {
-    const { window } = this.loaded
-    const isUnread = offset >= window.runs.end || window.runs.at(offset)!.state === "unread"
-    const dueMs = (isUnread && record !== undefined && notBeforeOf(record)) || 0
-    const notBeforeMs = isUnread ? (dueMs > wallMs ? dueMs : endedMs.released) : undefined
-    this.order?.note(offset, record, keysMax)
-    if (!isUnread && this.hasPriorities) window.reorder(offset)
+  /** Directly after `#openFrom` has returned the offset. */
+  #add(offset: Offset, record: RecordView | undefined, wallMs: number, limit: number): void {
+    const run = this.loaded.window.runs.at(offset)
+    const state = run === undefined || run.state === "unread" ? undefined : isFinished(run) ? this.#waiting.at(-1) : run
     this.hasEventIds ||= record !== undefined && hasEventId(record)
-    if (this.jobs !== undefined && record?.key && !isAppendedAgain(record))
-      this.jobs.add({ offset, key: record.key, isTombstone: record.value === null, notBeforeMs }, keysMax)
-    else if (notBeforeMs !== undefined) window.enqueue(offset, notBeforeMs)
+    this.#kept.add(offset, record, state, wallMs, limit)
   }
 
   /** The first unfinished offset from `from` on. Within a step, `from` only grows. */

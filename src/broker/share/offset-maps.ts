@@ -1,9 +1,9 @@
-/** Visits a range of offsets in a map. */
+/** Visits a range of offsets in a map or a set. */
 import type { Offset } from "../../core/base/ids.js"
 
 /** The time grows with the smaller one of the range and the map. `visit` may delete its offset. */
 export function forEachIn(
-  map: ReadonlyMap<Offset, unknown>,
+  map: ReadonlyMap<Offset, unknown> | ReadonlySet<Offset>,
   first: Offset,
   last: Offset,
   visit: (offset: Offset) => void,

@@ -49,7 +49,7 @@ export interface WantedOutcome {
   readonly logEnd: Offset
 }
 
-/** `forgotten`: it may be among those beyond the budget. `again`: the question must be repeated. */
+/** `forgotten`: a damaged record may be its outcome. `again`: the question must be repeated. */
 export type FoundOutcome = Omit<Outcome, "key"> | "none" | "forgotten" | "again"
 
 export interface OutcomeStore {

@@ -65,7 +65,7 @@ class Model {
 function play(seed: number) {
   const random = new SeededRandom(`${seed}`)
   const [model, window, running] = [new Model(), queueWindow(deliveryLimit), new RunningTenants()]
-  const budget = { used: 0, max: () => Number.POSITIVE_INFINITY }
+  const budget = { used: 0, add: (bytes: number) => void (budget.used += bytes) }
   const jobs = new JobOrder(budget, running)
   window.order = new PriorityOrder({ window } as LoadedPartition, noHost, jobs)
   let [wallMs, delays] = [1e6, 0]
@@ -81,7 +81,7 @@ function play(seed: number) {
     const job: Job = { offset, priority, tenant, state: "delayed", dueMs, attempts: 0 }
     model.jobs.push(job)
     if (dueMs === 0) model.becomesReady(job)
-    jobs.note(offset, jobRecord(priority, tenant), budget.max())
+    jobs.note(offset, jobRecord(priority, tenant))
     window.enqueue(offset, dueMs || endedMs.released)
   }
   const start = (job = some("ready")): void => {
@@ -144,11 +144,11 @@ test("the ready jobs and the running ones are those of a plain model, and finish
   }
 })
 
-test("an order that stops returns its budget, and its jobs do not count as running", () => {
+test("the jobs of an order that stops do not count as running", () => {
   for (let seed = 21; seed <= 25; seed++) {
-    const { jobs, budget, running } = play(seed)
+    const { jobs, running } = play(seed)
     jobs.stop()
-    assert.deepEqual([budget.used, running.busiest(10)], [0, []])
+    assert.deepEqual(running.busiest(10), [])
   }
 })
 
@@ -156,10 +156,10 @@ test("a job that has started before the queue had priorities counts as running",
   const [window, running] = [queueWindow(deliveryLimit), new RunningTenants()]
   window.admit(0, 2)
   window.acquire(0, 1, newLock("m", 0, 0))
-  const jobs = new JobOrder({ used: 0, max: () => 3 }, running)
+  const jobs = new JobOrder({ add() {} }, running)
   window.order = new PriorityOrder({ window } as LoadedPartition, noHost, jobs)
   for (const offset of [0, 1, 2]) {
-    jobs.note(offset, jobRecord(0, "a"), 3)
+    jobs.note(offset, jobRecord(0, "a"))
     window.reorder(offset)
   }
   assert.deepEqual([running.of(tenantIdOf(jobRecord(0, "a"))), jobs.readyUpTo(3)], [2, 1])

@@ -61,8 +61,8 @@ export class PriorityOrder implements DeliveryOrder {
     this.jobs.take(offset)
   }
 
-  finished(first: Offset, last: Offset, isStart: boolean): void {
-    this.jobs.forget(first, last, isStart)
+  finished(first: Offset, last: Offset): void {
+    this.jobs.forget(first, last)
   }
 
   advance(wallMs: number): number {

@@ -44,11 +44,12 @@ export class RuleKeeper {
     const { window } = loaded
     const { unique, hasPriorities = false } = window.rules().rules ?? {}
     const stays = !unique || isRetryTopic(loaded.groupId, loaded.partition.topic) ? undefined : unique
-    if (stays !== this.#scan?.jobs?.stays || hasPriorities !== (this.#scan?.hasPriorities ?? false)) {
+    if (stays !== this.#scan?.jobs?.stays || hasPriorities !== (this.#scan?.order !== undefined)) {
       const isAwaited = (): boolean => host.hasWaitingFetch() && window.order.hasReady && this.#room() > 0
       this.#scan?.stop()
+      window.bringAllBack()
       this.#scan =
-        stays || hasPriorities ? new KeyScan(loaded, stays, hasPriorities, { ...host, isAwaited }) : undefined
+        stays || hasPriorities ? new KeyScan(loaded, { stays, hasPriorities }, { ...host, isAwaited }) : undefined
       host.orderBy(this.#scan?.order)
       host.offerIn(0)
     }
@@ -57,7 +58,7 @@ export class RuleKeeper {
 
   /** Locks have ended. */
   follow(): void {
-    this.#scan?.jobs?.follow()
+    this.#scan?.follow()
   }
 
   allowance(): Allowance {

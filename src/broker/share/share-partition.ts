@@ -33,6 +33,7 @@ import type { ShareKey, ShareStateClient } from "./state-client.js"
 import { notLeading, refusalOf, StateWriter, type Stored } from "./state-writer.js"
 import { acknowledgeRanges, checkJob, type SettledJob, settleJob } from "./acknowledgements.js"
 import { DeadJobs } from "./dead-jobs.js"
+import type { JobBudget } from "./job-budget.js"
 import { JobCensus } from "./job-census.js"
 import type { ReadyLevel } from "./job-choice.js"
 import { JobEndings } from "./job-endings.js"
@@ -44,7 +45,6 @@ import type { OutcomeStore } from "./outcome-contract.js"
 import { PriorityOrder } from "./priority-order.js"
 import type { ShareSession } from "./share-sessions.js"
 import { loadPages } from "./state-loading.js"
-import type { KeyBudget } from "./unique-jobs.js"
 
 export interface SharePartitionHome {
   readonly env: Env
@@ -53,8 +53,7 @@ export interface SharePartitionHome {
   readonly letters: LetterWriter
   readonly settings: ShareSettingsOf
   readonly outcomes: OutcomeStore
-  readonly keys: KeyBudget
-  readonly orderedJobs: KeyBudget
+  readonly budget: JobBudget
   topicIdOf(topic: string): string | undefined
   suitsLimit(groupId: string, topic: string): boolean
   /** Where a group without a stored offset begins. */
@@ -199,8 +198,7 @@ export class SharePartition implements AdvanceListener {
     const dead = new DeadJobs("queue", loaded, home.letters, home.onBroken)
     const archiving = new DeadJobs("kafka", loaded, home.letters, home.onBroken)
     const host: RulesHost = {
-      keys: home.keys,
-      orderedJobs: home.orderedJobs,
+      budget: home.budget,
       tenants: this.tenants,
       onCancelled: (offset) => endings.cancelled(offset),
       failure: () => endings.failure,

@@ -28,6 +28,7 @@ import { type ShareSession, ShareSessions } from "./share-sessions.js"
 import type { ShareKey, ShareStateClient } from "./state-client.js"
 import { pageOfBatchesMax } from "../coordinator/share/contract.js"
 import type { SettledJob } from "./acknowledgements.js"
+import { budgetSetting, bytesPerJob, JobBudget } from "./job-budget.js"
 import type { Backlog, JobCounts } from "./job-census.js"
 import { type JobList, type JobSelection, listJobs } from "./job-list.js"
 import type { ReadyJobs } from "./job-order.js"
@@ -46,6 +47,8 @@ export interface SharePartitionsOptions {
   readonly letters: LetterWriter
   readonly outcomes: OutcomeStore
   readonly sessionsMax: number
+  /** See `BudgetSizes`. */
+  readonly jobBytes: number
   readonly services: () => Services
   readonly onBroken: (error: unknown) => void
 }
@@ -66,6 +69,7 @@ const listedRanksMax = 100
 
 export class SharePartitions {
   readonly sessions: ShareSessions
+  readonly budget: JobBudget
   readonly #groups = new Map<string, Map<string, SharePartition>>()
   readonly #counted: CountedTopics
   readonly #home: SharePartitionHome
@@ -79,11 +83,11 @@ export class SharePartitions {
       onChange: (session, change) => this.#followSession(session, change),
     })
     this.#counted = new CountedTopics(options.env.timers, (key) => this.#hasEnded(key))
-    const max = (): number => options.services().configs.brokerNumber("ottla.queue.unique.keys.max")
+    const jobsMax = () => options.services().configs.givenOrAtMost(budgetSetting, options.jobBytes / bytesPerJob)
+    this.budget = new JobBudget(options.env, () => jobsMax() * bytesPerJob)
     this.#home = {
       ...options,
-      keys: { used: 0, max },
-      orderedJobs: { used: 0, max },
+      budget: this.budget,
       topicIdOf: (topic) => options.services().image().topics.get(topic)?.topicId,
       suitsLimit: (groupId, topic) => suitsLimit(options.services().image(), groupId, topic),
       chunks: new ChunkReader(options.services),
@@ -217,8 +221,9 @@ export class SharePartitions {
     return new Error(result.errorMessage ?? "the state of the queue cannot be read now")
   }
 
-  /** The limit of locks or the isolation level of a group may have changed. */
+  /** The budget, the limit of locks or the isolation level of a group may have changed. */
   onMetadata(): void {
+    this.budget.follow()
     for (const each of this.#all()) each.offer()
   }
 
@@ -252,14 +257,16 @@ export class SharePartitions {
       }))
   }
 
-  /** Names the groups whose dead letters cannot be stored, each with one partition. */
+  /** Names the groups whose dead letters cannot be stored, each with one partition, and the slow queues. */
   conditions(): Condition[] {
     const firstOf = (group: Map<string, SharePartition>) => [...group.values()].find(({ condition }) => condition)
-    return namedGroups([...this.#groups.values()].flatMap((group) => firstOf(group)?.condition ?? []))
+    const ofLetters = [...this.#groups.values()].flatMap((group) => firstOf(group)?.condition ?? [])
+    return [...namedGroups(ofLetters), ...this.budget.conditions()]
   }
 
   collect(samples: Samples): void {
     samples.add("ottla_share_sessions", this.sessions.size)
+    this.budget.collect(samples)
     for (const each of this.deliveries()) {
       const labels = { group: each.groupId, topic: each.topic }
       samples.add("ottla_share_locked_records", each.locked, labels)

@@ -8,22 +8,20 @@ import { hash } from "node:crypto"
 import type { Offset } from "../../core/base/ids.js"
 import type { RecordView } from "../../core/protocol/record-batch.js"
 import type { DeliveryWindow } from "./delivery-window.js"
+import type { BudgetShare } from "./job-budget.js"
 import { forEachIn } from "./offset-maps.js"
 import { attemptsOf, awaitsLetter, isFinished } from "./runs.js"
 import { endedMs } from "./stored-runs.js"
 
-/** Shared by all partitions of a broker. */
-export interface KeyBudget {
-  used: number
-  max(): number
-}
-
 export interface KeyedRecord {
   readonly offset: Offset
-  readonly key: Uint8Array
+  /** See `nameOf`. */
+  readonly name: string
   readonly isTombstone: boolean
   /** When it is due. Undefined: the window has it already. */
   readonly notBeforeMs: number | undefined
+  /** `kept`: by an earlier call, also at another leader. `undecided`: it has been set aside since it came. */
+  readonly history: "new" | "kept" | "undecided"
 }
 
 /** A key whose job had begun when a later record came. */
@@ -38,6 +36,9 @@ interface Succession {
 /** A longer key is known by its hash. The keys of stored outcomes depend on this. */
 const plainKeyBytesMax = 64
 
+/** The memory of a job with this key: two entries of maps, and a text. */
+export const keyBytesOf = (name: string): number => 130 + name.length
+
 /** A job that a redrive has appended is older than its offset, so it must replace no other. */
 export const isAppendedAgain = ({ headers }: RecordView): boolean =>
   headers.some(({ key }) => key === "__dlq.errors.letter")
@@ -49,8 +50,6 @@ export function nameOf(key: Uint8Array): string {
 }
 
 export class UniqueJobs {
-  /** The unfinished jobs whose keys have exceeded the budget are in this range. Undefined: there are none. */
-  untracked: { first: Offset; last: Offset } | undefined
   /** The newest unfinished job of each key. */
   readonly #offsets = new Map<string, Offset>()
   /** The other unfinished jobs of a key, which had begun when a later record came. */
@@ -61,7 +60,7 @@ export class UniqueJobs {
   constructor(
     private readonly window: DeliveryWindow,
     readonly stays: "first" | "last",
-    private readonly budget: KeyBudget,
+    private readonly share: Pick<BudgetShare, "add">,
     private readonly onCancelled: (offset: Offset) => void,
   ) {
     window.onFinished = (first, last) => forEachIn(this.#keys, first, last, (offset) => this.#forget(offset))
@@ -69,6 +68,10 @@ export class UniqueJobs {
 
   nameAt(offset: Offset): string | undefined {
     return this.#keys.get(offset)
+  }
+
+  has(name: string): boolean {
+    return this.#offsets.has(name) || this.#earlier.has(name)
   }
 
   /** Undefined: no job is unfinished, or a later record has come while it ran. */
@@ -82,18 +85,17 @@ export class UniqueJobs {
     return [...(this.#earlier.get(name) ?? []), ...(newest === undefined ? [] : [newest])]
   }
 
-  add(record: KeyedRecord, keysMax: number): void {
+  add(record: KeyedRecord): void {
     const { window } = this
-    const { offset, isTombstone, notBeforeMs } = record
-    const key = nameOf(record.key)
-    const hasBegun = notBeforeMs === undefined && this.#isTaken(offset)
+    const { offset, name: key, isTombstone, notBeforeMs, history } = record
+    const hasBegun = notBeforeMs === undefined && window.isTaken(offset)
     const before = this.#offsets.get(key)
     if (isTombstone) window.counts.cancellations++
     if (before !== undefined) {
-      if (this.#isTaken(before)) this.#precedes(key, before)
+      if (window.isTaken(before)) this.#precedes(key, before)
       else if (isTombstone || this.stays === "last" || this.#waitsForDeclined(key))
         this.#drop(before, isTombstone ? "cancelled" : "replaced")
-      else if (hasBegun || this.#getsSuccessor(before, notBeforeMs === undefined)) this.#precedes(key, before)
+      else if (hasBegun || this.#getsSuccessor(before, history)) this.#precedes(key, before)
       else return void this.#drop(offset, "replaced")
     }
     const succession = this.#successions.get(key)
@@ -105,13 +107,19 @@ export class UniqueJobs {
       else succession.release = release
     }
     if (isTombstone) return
-    if (succession === undefined && before === undefined && this.budget.used >= keysMax)
-      this.untracked = { first: this.untracked?.first ?? offset, last: offset }
-    else {
-      this.#offsets.set(key, offset)
-      this.#keys.set(offset, key)
-      this.budget.used++
-    }
+    this.#offsets.set(key, offset)
+    this.#keys.set(offset, key)
+    this.share.add(keyBytesOf(key))
+  }
+
+  /** Forgets the jobs of a key and returns them, the oldest first. There are none if one of them is running. */
+  remove(name: string): Offset[] {
+    const offsets = this.unfinishedOf(name)
+    const succession = this.#successions.get(name)
+    if (succession?.tombstone !== undefined || offsets.some((offset) => this.window.isTaken(offset))) return []
+    if (succession !== undefined) this.#end(name, succession)
+    for (const offset of offsets) this.#forget(offset)
+    return offsets
   }
 
   /** Call it after locks have ended, and before the next acquisition. */
@@ -131,12 +139,11 @@ export class UniqueJobs {
     this.window.settle()
   }
 
-  /** The queue is no longer unique in this way, or the partition is unloaded. */
+  /** The queue has stopped being unique in this way, or the partition is unloaded. */
   stop(): void {
     for (const [key, succession] of this.#successions) this.#end(key, succession)
     this.window.settle()
     this.window.onFinished = undefined
-    this.budget.used -= this.#keys.size
   }
 
   #end(key: string, { tombstone, release }: Succession): void {
@@ -153,24 +160,17 @@ export class UniqueJobs {
     return run.state === "acquired" ? "running" : "waiting"
   }
 
-  /** A worker has it, or its dead letter is being stored. */
-  #isTaken(offset: Offset): boolean {
-    const run = this.window.runs.at(offset)
-    return run !== undefined && (run.state === "acquired" || awaitsLetter(run))
-  }
-
   /**
    * For the waiting job of a queue with "first". After a delivery, only a delay shows that its handler runs again: its
-   * attempts may be used up, or its worker may have the result. A job that `wasKept` has come while this one ran.
+   * attempts may be used up, or its worker may have the result. A job that was kept has come while this one ran.
    */
-  #getsSuccessor(offset: Offset, wasKept: boolean): boolean {
+  #getsSuccessor(offset: Offset, history: KeyedRecord["history"]): boolean {
     const { runs, waiting, rules } = this.window
     const run = runs.at(offset)!
-    if (!isFinished(run)) return run.deliveryCount > 0
-    if (this.#wasDeclined(offset)) return true
-    const batch = waiting.at(offset)!
-    const runsAgain = batch.notBeforeMs > endedMs.released && attemptsOf(batch) < rules().deliveryLimit
-    return batch.deliveryCount > 0 && (wasKept || !runsAgain)
+    const job = isFinished(run) ? waiting.at(offset)! : run
+    if (job.deliveryCount === 0) return false
+    if (history === "kept" || (history === "new" && job === run) || this.#wasDeclined(offset)) return true
+    return job.notBeforeMs <= endedMs.released || attemptsOf(job) >= rules().deliveryLimit
   }
 
   /** A worker could not decode the job, so it may never run. */
@@ -203,7 +203,7 @@ export class UniqueJobs {
     const key = this.#keys.get(offset)
     if (key === undefined) return
     this.#keys.delete(offset)
-    this.budget.used--
+    this.share.add(-keyBytesOf(key))
     if (this.#offsets.get(key) === offset) return void this.#offsets.delete(key)
     const earlier = this.#earlier.get(key)!
     earlier.splice(earlier.indexOf(offset), 1)

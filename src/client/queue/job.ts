@@ -174,7 +174,7 @@ export class Job<Result = unknown> {
       )
     if (state === "forgotten") {
       const why =
-        "the broker has more jobs or outcomes than ottla.queue.unique.keys.max, and this key is not among those that it keeps"
+        "a record of the results topic is damaged, or a broker of release 0.7 has more keys than ottla.queue.unique.keys.max"
       throw new ClientError("KEYS_EXCEEDED", `${this.#name} cannot be found: ${why}`, false)
     }
     if (state === "done") return { state, result: value }

@@ -24,6 +24,8 @@ export interface BudgetSizes {
   readonly cleanerBytes: number
   readonly producerEntries: number
   readonly idempotencyKeyBytes: number
+  /** For keys, priorities and outcomes, unless `ottla.queue.unique.keys.max` is given. */
+  readonly jobBytes: number
   /** The brokers of a process have a folder on each of its disks, and share its reserve and its `diskBudgets`. */
   readonly brokersPerDisk: number
 }
@@ -102,6 +104,7 @@ export function budgetSizes(
     backlogBytes: least(32 * MiB, memory / 32),
     cleanerBytes: least(128 * MiB, memory / 8),
     idempotencyKeyBytes: positive("ottla.idempotency.keys.bytes.max") ?? least(1024 * MiB, heapBytes / 4, memory / 8),
+    jobBytes: least(heapBytes / 4, memory / 4),
     producerEntries:
       positive("ottla.producer.entries.max") ?? least(Math.min(heapBytes, memory / 2) / heapBytesPerProducerEntry),
   }

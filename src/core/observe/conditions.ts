@@ -25,6 +25,7 @@ export const conditionKinds = [
   "few-replicas",
   "backup",
   "queue-retention",
+  "queue-memory",
   "compaction",
   "damaged-data",
   "unread-records",

@@ -314,6 +314,16 @@ export const metrics = {
     ["node", "group", "topic"],
     "Records that a share group has reached and that wait for their `ottla-not-before` time.",
   ),
+  ottla_share_budget_bytes: metric(
+    "gauge",
+    ["node", "group"],
+    "Memory for the keys, priorities and outcomes of a queue, as a part of the budget `jobs`.",
+  ),
+  ottla_share_jobs_beyond_budget: metric(
+    "gauge",
+    ["node", "group"],
+    "Jobs of a queue whose keys and priorities are only in the log. They are read again before they start.",
+  ),
   ottla_share_deliveries_total: metric(
     "counter",
     ["node", "group", "topic"],

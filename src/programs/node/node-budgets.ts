@@ -10,7 +10,8 @@ import type { LogManager } from "../../broker/storage/log-manager.js"
 
 export const watchIntervalMs = 5000
 
-const lookForLeaks = "look for clients that create many groups, transactional ids or producers"
+const lookForLeaks =
+  "look for millions of delayed jobs, and for clients that create many groups, transactional ids or producers"
 
 const ofProcess = (resources: Resources): BudgetOptions[] => [
   {

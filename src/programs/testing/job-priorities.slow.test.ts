@@ -142,12 +142,13 @@ test("the counts name the ready jobs by priority, and the largest tenants", asyn
   assert.ok(oldestReadyAgeMs! >= 1000)
 })
 
-test("jobs beyond the budget wait in the order of the log, and leave the keys their room", async () => {
-  await using t = await site({ unique: "last" }, { settings: { "ottla.queue.unique.keys.max": "2" } })
-  await t.send("a1:2 a2:1 a1:0")
+test("beyond the budget, the most urgent jobs are chosen first", async () => {
+  await using t = await site({ unique: "last" }, { settings: { "ottla.queue.unique.keys.max": "0" } })
+  await t.send("a1:7 a2:1 a1:0")
   await t.send("a3:5 a4:4 a5:3 a6:2", { key: null })
-  assert.match((await t.jobs()).partitions[0]!.obstacle!, /at most 2 priorities/)
-  assert.deepEqual([await t.order(), (await t.jobs()).partitions[0]!.obstacle], ["a2 a1 a3 a4 a5 a6", null])
+  await t.broker.clock.advance("1s")
+  assert.match((await t.jobs()).partitions[0]!.obstacle!, /is slower/)
+  assert.deepEqual([await t.order(), (await t.jobs()).partitions[0]!.obstacle], ["a1 a2 a6 a5 a4 a3", null])
 })
 
 for (const compression of ["none", "gzip"] as const)

@@ -391,13 +391,13 @@ test("a worker without the option is warned, and its jobs are done without a res
   assert.match(other.warnings.join(), /: results\. Waiters get no result/)
 })
 
-test("beyond the budget, an old key is an error and never unknown", async () => {
-  await using t = await site({}, { settings: { "ottla.queue.unique.keys.max": "2" } })
+test("beyond the budget, waiters get the states and outcomes from the log", async () => {
+  await using t = await site({}, { settings: { "ottla.queue.unique.keys.max": "0" } })
+  await t.send("d1", "1h")
   await t.send("a1 b1 c1")
-  await assert.rejects(t.state("c"), { code: "KEYS_EXCEEDED" })
+  assert.deepEqual([await t.state("c"), await t.state("d"), await t.state("e")], ["ready", "delayed", "unknown"])
   await t.finish()
-  assert.deepEqual([await t.result("b"), await t.result("c")], ["b1", "c1"])
-  await assert.rejects(t.state("a"), { code: "KEYS_EXCEEDED" })
+  assert.deepEqual([await t.result("a"), await t.result("c"), await t.state("e")], ["a1", "c1", "unknown"])
 })
 
 test("results need unique, a queue with the rule, and a topic of their own", async () => {

@@ -61,13 +61,15 @@ test("a queue with a backlog can become unique, and ordinary again", async () =>
   assert.equal(await t.take(), "a2")
 })
 
-test("beyond the budget of keys no job is dropped, and the queue says so", async () => {
-  await using t = await queueSite({ unique: "last" }, { settings: { "ottla.queue.unique.keys.max": 1 } })
+test("beyond the budget, jobs are replaced as within it, and the queue says that it is slower", async () => {
+  await using t = await queueSite({ unique: "last" }, { settings: { "ottla.queue.unique.keys.max": 0 } })
   await t.send("a1 b1 a2 b2")
-  assert.match((await t.jobs()).partitions[0]!.obstacle!, /at most 1 keys/)
-  assert.equal(await t.take(), "b1 a2 b2")
-  await t.send("c1 c2")
-  assert.deepEqual([(await t.jobs()).partitions[0]!.obstacle, await t.take()], [null, "c2"])
+  await t.send("c1", "1h")
+  assert.match((await t.jobs()).partitions[0]!.obstacle!, /is slower, because jobs-0 has \d jobs? beyond/)
+  await t.broker.clock.advance("1s")
+  assert.equal(await t.take(), "a2 b2")
+  await t.send("c2")
+  assert.deepEqual([await t.take(), (await t.jobs()).partitions[0]!.obstacle], ["c2", null])
 })
 
 test("workers share a limit per time, also through a restart, and markers do not count", async () => {

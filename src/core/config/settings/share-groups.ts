@@ -160,7 +160,7 @@ export const shareGroupSettings = [
     valid: "[0,...]",
   }),
   live("ottla.queue.unique.keys.max", "int", "2000000", {
-    text: "Most keys of unfinished unique jobs that a broker keeps. Further jobs run, but cannot be replaced or cancelled. It keeps as many priorities, and as many outcomes.",
+    text: "Memory of a broker for the keys, priorities and outcomes of jobs, in units of 512 bytes. Unless it is set, it also follows the limits of heap and memory. A queue with more jobs is slower.",
     valid: "[0,...,8000000]",
   }),
 ] as const

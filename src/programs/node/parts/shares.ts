@@ -5,6 +5,7 @@ import type { LetterWriter } from "../../../broker/share/letter-contract.js"
 import type { OutcomeStore } from "../../../broker/share/outcome-contract.js"
 import { SharePartitions } from "../../../broker/share/share-partitions.js"
 import { RoutingStateClient } from "../../../broker/share/state-client.js"
+import { budgetSizes } from "../../../core/config/budget-sizes.js"
 import type { ServerConfig } from "../../../core/config/server-config.js"
 import { shareStateTopic } from "../../../broker/coordinator/share/contract.js"
 import { ShareCoordinator } from "../../../broker/coordinator/share/share-coordinator.js"
@@ -40,7 +41,18 @@ export function sharesPart(
     find: (groupId, wanted) => services().outcomes.find(groupId, wanted),
     findInRetryTopic: (groupId, source, keys) => services().outcomes.findInRetryTopic(groupId, source, keys),
   }
-  const shares = new SharePartitions({ env, letters, outcomes, states, settings, sessionsMax, services, onBroken })
+  const { jobBytes } = budgetSizes(env.resources, config)
+  const shares = new SharePartitions({
+    env,
+    jobBytes,
+    letters,
+    outcomes,
+    states,
+    settings,
+    sessionsMax,
+    services,
+    onBroken,
+  })
   return {
     services: { shares, shareSettings: settings, shareCoordinator: coordinator, shareState: states },
     onMetadata() {

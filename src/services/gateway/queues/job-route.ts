@@ -98,7 +98,7 @@ function inHttpTerms(error: unknown): unknown {
       status: 503,
       slug: "not-now",
       title: "Not possible at present",
-      remedy: "raise the setting, or try again later",
+      remedy: "try again later",
     })
   if (code === "INVALID_CONFIG" || code === "UNSUPPORTED_VERSION")
     return problem?.with({ status: 400, field: "group", remedy: "name a queue with results, on Ottla's brokers" })

@@ -1,0 +1,94 @@
+/**
+ * Chooses the jobs of the next generation among those that it is offered in the order of the log, in a bounded memory.
+ *
+ * Ready jobs come first: the lowest priority, its lanes in turns, and in a lane the job that became ready first.
+ * Delayed jobs follow by their times.
+ */
+import type { Offset } from "../../core/base/ids.js"
+
+/** Also without any room, so that each partition makes progress and a few lanes take turns. */
+export const chosenJobsMin = 4
+/** The offers are sorted when they need so many times the room. */
+const offeredShare = 1.5
+
+export interface Standing {
+  readonly priority: number
+  readonly lane: string
+  /** Wall time. */
+  readonly readyMs: number
+}
+
+export interface OfferedJob extends Standing {
+  readonly offset: Offset
+  /** Undefined: it is no unique job. */
+  readonly name: string | undefined
+  readonly bytes: number
+  /** What the first job of a lane needs in addition. */
+  readonly laneBytes: number
+  /** Its place in its lane, which the choice sets. */
+  turn: number
+}
+
+export class GenerationChoice {
+  /** The worst chosen job. Undefined: all offers have found room. */
+  #last: OfferedJob | undefined
+  #jobs: OfferedJob[] = []
+  #bytes = 0
+  /** The last chosen job of each lane, as of the last sorting. */
+  #lanes = new Map<string, OfferedJob>()
+  #hasLeftOutReady = false
+
+  constructor(
+    private readonly roomBytes: number,
+    private readonly wallMs: number,
+  ) {}
+
+  /** False: better jobs fill the room. */
+  wants(job: Standing): boolean {
+    if (this.#last === undefined) return true
+    const before = this.#lanes.get(job.lane)
+    const turn = before !== undefined && before.readyMs <= job.readyMs ? before.turn + 1 : 0
+    const isWanted = this.#compare(job, turn, this.#last) < 0
+    if (!isWanted && job.readyMs <= this.wallMs) this.#hasLeftOutReady = true
+    return isWanted
+  }
+
+  offer(job: OfferedJob): void {
+    this.#jobs.push(job)
+    this.#bytes += job.bytes
+    if (this.#bytes > this.roomBytes * offeredShare && this.#jobs.length > chosenJobsMin * offeredShare) this.#sort()
+  }
+
+  result(): { jobs: readonly OfferedJob[]; bytes: number; hasLeftOutReady: boolean } {
+    this.#sort()
+    return { jobs: this.#jobs, bytes: this.#bytes, hasLeftOutReady: this.#hasLeftOutReady }
+  }
+
+  #compare(job: Standing, turn: number, other: OfferedJob): number {
+    const delays = Math.max(job.readyMs, this.wallMs) - Math.max(other.readyMs, this.wallMs)
+    return delays || job.priority - other.priority || turn - other.turn || job.readyMs - other.readyMs
+  }
+
+  #sort(): void {
+    const jobs = this.#jobs.sort((a, b) => a.readyMs - b.readyMs || a.offset - b.offset)
+    const turns = new Map<string, number>()
+    for (const job of jobs) {
+      job.turn = turns.get(job.lane) ?? 0
+      turns.set(job.lane, job.turn + 1)
+    }
+    jobs.sort((a, b) => this.#compare(a, a.turn, b))
+    this.#lanes = new Map()
+    this.#bytes = 0
+    for (const [at, job] of jobs.entries()) {
+      const bytes = job.bytes + (job.turn === 0 ? job.laneBytes : 0)
+      if (at >= chosenJobsMin && this.#bytes + bytes > this.roomBytes) {
+        this.#hasLeftOutReady ||= job.readyMs <= this.wallMs
+        this.#last = jobs[at - 1]
+        jobs.length = at
+        return
+      }
+      this.#bytes += bytes
+      this.#lanes.set(job.lane, job)
+    }
+  }
+}
