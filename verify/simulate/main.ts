@@ -47,7 +47,7 @@ const failuresMaxDefault = 5
 const batchStackFrames = 3
 const jobsMax = 256
 
-const usage = `usage: npm run simulate -- [options]\n  --seed N          run one seed and print its options and trace hash\n  --seeds A-B       run all seeds from A to B\n  --seconds S       run seeds for S seconds of real time (default 10)\n  --from N          first seed of --seconds (default 1)\n  --cpu             measure --seconds in CPU time instead of real time\n  --double N        run N seeds twice and compare their traces\n  --workload NAME   one of: ${workloads.map(({ name }) => name).join(", ")} (default: all, in turn; with --seconds each for its share of the time)\n  --with WORDS      only seeds whose options contain the words, such as the name of a story\n  --story TEXT      with --seed: play this story of the workload readers\n  --mutants         check that each deliberate fault is found, by its named test or by a seed within --seconds (default 120); with --workload only its faults\n  --mutant WORDS    only mutants whose name contains the words\n  --failures N      stop after N failed seeds (default ${failuresMaxDefault})\n  --jobs N          number of seeds (or mutants) to run at the same time, each in its own process (default: number of cores)\n  --trace FILE      with --seed: write all events to a file\n`
+const usage = `usage: npm run simulate -- [options]\n  --seed N          run one seed and print its options and trace hash\n  --seeds A-B       run all seeds from A to B\n  --seconds S       run seeds for S seconds of real time (default 10)\n  --from N          first seed of --seconds (default 1)\n  --cpu             measure --seconds in CPU time instead of real time\n  --double N        run N seeds twice and compare their traces\n  --workload NAME   one of: ${workloads.map(({ name }) => name).join(", ")} (default: all, in turn; with --seconds each for its share of the time)\n  --with WORDS      only seeds whose options contain the words, such as the name of a story; with --seeds as many of them as A-B has, from A on\n  --story TEXT      with --seed: play this story of the workload readers\n  --mutants         check that each deliberate fault is found, by its named test or by a seed within --seconds (default 120); with --workload only its faults\n  --mutant WORDS    only mutants whose name contains the words\n  --failures N      stop after N failed seeds (default ${failuresMaxDefault})\n  --jobs N          number of seeds (or mutants) to run at the same time, each in its own process (default: number of cores)\n  --trace FILE      with --seed: write all events to a file\n`
 
 interface Totals {
   seeds: number
@@ -236,8 +236,13 @@ async function main(): Promise<void> {
     if (!isDouble && range === null) fail(`--seeds: "${text("seeds")}" does not have the form A-B`)
     const first = isDouble ? integer(text("from") ?? "1", "from") : Number(range![1])
     const last = isDouble ? first + integer(text("double")!, "double") - 1 : Number(range![2])
-    let seed = first
-    const next = () => (seed > last ? undefined : { workload: workloadOf(seed), seed: seed++, isDouble })
+    let [seed, left] = [first, last - first + 1]
+    const next = () => {
+      if (left-- <= 0) return undefined
+      const workload = workloadOf(seed)
+      seed = nextSeed(workload, seed)
+      return { workload, seed: seed++, isDouble }
+    }
     await runAll(next, jobs, take)
     if (isDouble) say(`${totals.seeds} seeds run twice, ${totals.different} with different traces`)
   } else {

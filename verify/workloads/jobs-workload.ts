@@ -14,7 +14,7 @@ import { SeededRandom } from "../../src/core/sim/random.js"
 import type { World } from "../../src/core/sim/world.js"
 import { type JobRun, judgeJobs, judgeRedrive, judgeTicks, type Request, type Rules } from "./jobs/model.js"
 import { checkPlaces, drawPlaces, type PlacesOptions } from "./jobs/places.js"
-import { JobsSite, type SiteOptions } from "./jobs/site.js"
+import { drawBudget, JobsSite, type SiteOptions } from "./jobs/site.js"
 import type { Workload } from "./workload.js"
 
 const [group, topic] = ["workers", "jobs"]
@@ -35,13 +35,15 @@ interface JobsOptions extends Rules, SiteOptions {
 function drawOptions(random: SeededRandom): JobsOptions {
   const faults = random.pick(["calm", "kills", "kills", "all", "all"] as const)
   const limit = { jobs: random.between(1, 5), per: random.pick([300, 1000, 4000]), concurrency: random.between(1, 3) }
+  const budget = drawBudget(random.fork("budget"))
   return {
     ...{ faults, isPunctual: faults !== "all", brokers: random.chance(0.3) ? 3 : 1 },
     ...{ unique: random.pick(["first", "last"] as const), limit: random.chance(0.4) && limit },
     ...{ keys: random.between(1, 6), requests: random.between(10, 50) },
     ...{ canaryRule: random.pick([3, "rare"] as const), hopeless: random.pick([0, 0.3, 0.8]) },
-    // After faults, a change of a leader could keep places empty.
-    places: faults === "calm" && drawPlaces(random),
+    ...budget,
+    // After faults, a change of a leader could keep places empty. A tiny budget holds fewer jobs than there are places.
+    places: faults === "calm" && budget.budget === "usual" && drawPlaces(random),
   }
 }
 

@@ -17,7 +17,7 @@ import { SeededRandom } from "../../src/core/sim/random.js"
 import type { World } from "../../src/core/sim/world.js"
 import { ViolationError } from "../history.js"
 import { type HandlerCall, judgeOutcomes, type Sent, type Waited } from "./jobs/outcomes.js"
-import { JobsSite, type SiteOptions } from "./jobs/site.js"
+import { drawBudget, JobsSite, type SiteOptions } from "./jobs/site.js"
 import type { Workload } from "./workload.js"
 
 const [group, topic] = ["workers", "jobs"]
@@ -42,6 +42,7 @@ function drawOptions(random: SeededRandom): OutcomesOptions {
     ...{ faults: random.pick(["calm", "kills", "kills", "all", "all"] as const), brokers: random.chance(0.4) ? 3 : 1 },
     ...{ partitions: random.between(1, 2), unique, priorities, results, imported: random.between(30, 60) },
     ...{ keys: random.between(1, 5), requests: results ? random.between(10, 40) : 5 },
+    ...drawBudget(random),
   }
 }
 

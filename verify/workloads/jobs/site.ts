@@ -1,4 +1,5 @@
 /** A simulated cluster for the workloads of jobs, with its faults and the machines of its workers. */
+import { budgetSetting } from "../../../src/broker/share/job-budget.js"
 import { ClientCore } from "../../../src/client/core.js"
 import { ClientError } from "../../../src/client/errors.js"
 import type { SimulatedNode } from "../../../src/core/sim/node.js"
@@ -17,7 +18,15 @@ export interface SiteOptions {
   readonly brokers: number
   /** `kills`: processes crash, but nothing is delayed or cut off. */
   readonly faults: "calm" | "kills" | "all"
+  /** For the keys, priorities and outcomes of jobs. A tiny one holds `tinyBudgetJobs`, and changes no rule. */
+  readonly budget: "usual" | "tiny"
+  readonly tinyBudgetJobs: number
 }
+
+export const drawBudget = (random: SeededRandom): Pick<SiteOptions, "budget" | "tinyBudgetJobs"> => ({
+  budget: random.pick(["usual", "tiny"] as const),
+  tinyBudgetJobs: random.pick([0, 1, 2, 5]),
+})
 
 export class JobsSite {
   readonly random: SeededRandom
@@ -46,6 +55,7 @@ export class JobsSite {
         "transaction.state.log.num.partitions": "1",
         "group.share.min.record.lock.duration.ms": "1000",
         "group.share.record.lock.duration.ms": "3000",
+        ...(options.budget === "tiny" && { [budgetSetting]: `${options.tinyBudgetJobs}` }),
       },
       ports: [],
       files: undefined,
