@@ -16,6 +16,7 @@ const reportCommands = {
   "Beside BullMQ": "npm run bench -- queues jobs",
   "Priorities and results": "npm run bench -- queues priorities",
   "Waiting keys": "npm run bench -- queues keys",
+  "Jobs beyond the budget": "npm run bench -- queues budget",
   PostgreSQL: "npm run bench -- postgres",
   "Stream processing": "npm run bench -- streams",
   "Large cluster": "npm run bench -- large-cluster",

@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- queues`: measures share groups beside Apache Kafka and jobs beside BullMQ, and writes their
  * sections in bench/RESULTS.md. Words select parts: `throughput`, `memory` and `fail-over`, which are stored only
- * together, `jobs`, `priorities` and `keys`.
+ * together, `jobs`, `priorities`, `keys` and `budget`.
  * Options: `--runs N`, `--concurrency N` of each worker in `jobs`, `--quick`, `--no-write`. The last three store
  * nothing.
  */
@@ -24,6 +24,7 @@ import { bullMqVersion, installBullMq, type JobServer, startRedis } from "./redi
 import { heldPerPartition, hold, type Mode, prepareHolding, recordsPerBatch, recordsPerPoll } from "./loads.js"
 import { type Throughput, throughput, workerCount } from "./loads.js"
 import { states, urgent, urgentHandlerMs, urgentJobs } from "./single-jobs.js"
+import { beyondBudget, heapMiB, jobsPerTenant } from "./small-heap.js"
 import { waitingKeys } from "./waiting-keys.js"
 
 const { values: options, positionals: words } = parseArgs({
@@ -207,6 +208,29 @@ async function keysText(folder: string): Promise<string> {
 ${lines.join("\n")}`
 }
 
+async function budgetText(folder: string): Promise<string> {
+  const system = ottla(repository, { settings }, [`--max-old-space-size=${heapMiB}`])
+  const lines: string[] = []
+  const seconds: number[] = []
+  for (const count of [delayedJobs / 10, delayedJobs]) {
+    const server = await started(system, join(folder, `budget-${count}`))
+    const result = await beyondBudget(server, count)
+    await server.kill()
+    seconds.push(result.seconds)
+    lines.push(row(text(count), [result.seconds, result.seconds / seconds[0]!, result.residentMb]))
+    process.stderr.write(`${count} jobs: ${JSON.stringify(result)}\n`)
+  }
+  expect(
+    seconds[1]! <= 20 * seconds[0]!,
+    `ten times the jobs have needed ${text(seconds[1]! / seconds[0]!)} times as long`,
+  )
+  return `A node has a heap of ${heapMiB} MiB. Its queue has \`unique\`, priorities and results, one partition, and ${jobsPerTenant} jobs for each tenant. A tenth of the jobs is then sent again, and another tenth is cancelled. The time lasts from the first send until a worker has run the whole backlog. Each job is checked, and so are the outcomes of some. Each figure is one run.
+
+| jobs | seconds | ratio | resident memory at the end, MB |
+|---|---|---|---|
+${lines.join("\n")}`
+}
+
 const parts = {
   throughput: throughputText,
   memory: memoryText,
@@ -214,12 +238,14 @@ const parts = {
   jobs: jobsText,
   priorities: prioritiesText,
   keys: keysText,
+  budget: budgetText,
 }
 const sections = [
   ["Queues", ["throughput", "memory", "fail-over"]],
   ["Beside BullMQ", ["jobs"]],
   ["Priorities and results", ["priorities"]],
   ["Waiting keys", ["keys"]],
+  ["Jobs beyond the budget", ["budget"]],
 ] as const
 for (const word of words) expect(Object.hasOwn(parts, word), `${word}: use ${Object.keys(parts).join(", ")}`)
 
