@@ -29,12 +29,9 @@ type Version = keyof typeof tickSeconds
 const changes = (version: Version): (readonly [RegExp, string])[] => [
   [/"0 6 \* \* \*"/, `"${tickSeconds[version]} * * * * *"`],
   [/"SELECT id FROM orders .*"/, '"INSERT INTO reports VALUES ($1)"'],
-  ...(version === "canary"
-    ? ([
-        [/unique: "last"/, 'unique: "first"'],
-        [/group: "reports",/, '$& unique: "last",'],
-      ] as const)
-    : []),
+  ...(version === "canary" ? ([[/unique: "last"/, 'unique: "first"']] as const) : []),
+  // A version that omitted the option would be refused after the canary.
+  [/group: "reports",/, `$& unique: ${version === "canary" ? '"last"' : false},`],
 ]
 
 function buildVersion(project: string, version: Version): void {
@@ -92,8 +89,7 @@ async function deploy(deployment: Deployment, database: FailingDatabase): Promis
     await deployment.remove(canary)
     const endedMs = Date.now()
     await sleep(phaseMs)
-    const { tool } = await deployment.add("stable")
-    await tool.printed(/the queue reports has stored rules/)
+    await deployment.add("stable")
     await deployment.remove()
     return { canaryMs: { startedMs, readyMs, stoppingMs, endedMs }, recoveryMs }
   })

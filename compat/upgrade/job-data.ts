@@ -49,7 +49,10 @@ const queueRules: DataKind = async (old) => {
   await old.send("rules", ["replaced", "last"])
   await old.producer.send({ topic: "rules", key: "other", value: "waits" })
   return async (now) => {
-    await using worker = now.client.queue(config)
+    await using silent = now.client.queue(config)
+    const refusal = await silent.ready().then(() => "", String)
+    expectEqual(refusal.includes('has stored unique: "last"'), true, "the refusal of a worker without unique")
+    await using worker = now.client.queue({ ...config, unique: "last" })
     const poll = async (): Promise<number> => (await worker.receive({ max: 1, wait: "3s" })).length
     expectEqual(await poll(), 0, "jobs during the pause")
     await now.command("queue", "resume", config.group)

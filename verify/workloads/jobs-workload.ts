@@ -3,7 +3,7 @@
  *
  * One sender requests, replaces and cancels the jobs of a few keys. Each worker also runs two schedules.
  * The workers differ, as in a deployment: one has its own topic for a schedule, and a canary starts later with another
- * rule and without the options of the queue. At the end, its schedule is withdrawn and the dead letters are sent back.
+ * rule and without the limit of the queue. At the end, its schedule is withdrawn and the dead letters are sent back.
  * In some seeds, `jobs/places.ts` then checks how two tenants share other workers.
  */
 import { ClientCore } from "../../src/client/core.js"
@@ -83,10 +83,10 @@ class JobsRun {
     for (const machine of machines.slice(0, canary)) this.#start(machine)
     await this.#finished(client)
     this.#start(machines[canary]!)
-    const hasWarned = (line: string): boolean => line.includes(`unique ${options.unique}`)
-    await this.#site.eventually("the canary does not log the stored rules", async () =>
-      this.#canaryQueue!.warnings.some(hasWarned),
-    )
+    await this.#site.eventually("the canary does not start, or does not log the stored limit", async () => {
+      const { status, warnings } = this.#canaryQueue!
+      return options.limit ? warnings.some((line) => line.includes("limit: false")) : status.ready
+    })
     this.#canaryMs.from = clock.wallMs()
     await Promise.all([
       this.#send(client),
@@ -143,7 +143,7 @@ class JobsRun {
     const { unique, limit, canaryRule } = this.options
     const [isOtherService, isCanary] = [otherService, canary].map((index) => machine.name === `worker-${index}`)
     const client = this.#site.clientOn(machine)
-    const queue = client.queue({ group, topics: [topic], ...(!isCanary && { unique, limit }) })
+    const queue = client.queue({ group, topics: [topic], unique, ...(!isCanary && { limit }) })
     if (isCanary) this.#canaryQueue = queue
     const working = queue.run(
       async ({ value, headers }) => {

@@ -101,7 +101,8 @@ class QueueRun {
       const wallSkewMs = options.faults === "calm" ? 0 : this.#random.between(-3_000, 3_000)
       const machine = world.addNode(`worker-${index}`, { clock: { wallSkewMs } })
       cluster.applications.push(machine)
-      return new Worker(cluster, machine, options, this.#judge, this.#random.fork(machine.name))
+      const oldUntilMs = index % 2 === 0 && options.oldCodeMs > 0 ? world.nowMs + options.oldCodeMs : 0
+      return new Worker(cluster, machine, options, this.#judge, this.#random.fork(machine.name), oldUntilMs)
     })
     const brokerFaults = new WorldFaults(world, cluster, this.#random.fork("faults"))
     const produced = this.#produce(client)

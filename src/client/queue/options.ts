@@ -34,8 +34,8 @@ export interface QueueConfig<T extends ReadTopic = ReadTopic, Result = unknown> 
   /** Sets `share.isolation.level` of the group. Default: the group's setting, "read_committed" for a new queue. */
   readonly isolationLevel?: "read_uncommitted" | "read_committed" | undefined
   /**
-   * Only one job with the same key waits: the "first" or the "last" one. A value of null cancels it. Default: the
-   * group's setting, at first false.
+   * Only one job with the same key waits: the "first" or the "last" one. A value of null cancels it. Once the group
+   * has stored one of these, a worker without the option is refused; `false` ends the rule.
    */
   readonly unique?: "first" | "last" | false | undefined
   /**

@@ -12,6 +12,7 @@ import type { Env } from "../../core/env/env.js"
 import { pause } from "../../core/env/waiting.js"
 import { type Abortable, onlySignal, unlessAborted } from "../abort.js"
 import { Admin } from "../admin/admin.js"
+import { inBackground } from "../background.js"
 import type { Cluster } from "../cluster/cluster.js"
 import type { ConsumerRecord } from "../record.js"
 import { durationMs } from "../options/duration.js"
@@ -35,10 +36,11 @@ import { QueueRun, recordsMax } from "./queue-run.js"
 import { receiveFrom } from "./receive.js"
 import { ensureResultsTopic } from "./results-topic.js"
 import { mayRead, permitted } from "./retry-topics.js"
-import { checkRules, setsRules, warnOfStoredRules, warnUnlessPriorities } from "./rules.js"
+import { checkRules, setsRules, warnUnlessPriorities } from "./rules.js"
 import { type MemberOptions, ShareMember, type Taker } from "./share-member.js"
 import { noShareGroups } from "./share-membership.js"
 import { storeStartAtEnd } from "./start-at-end.js"
+import { StoredRules } from "./stored-rules.js"
 import type { Tracing } from "../tracing/tracing.js"
 import { failed, type Status, starting, stopped, waiting, working } from "../status.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
@@ -158,7 +160,7 @@ export class Queue<R = ConsumerRecord, Result = unknown> implements AsyncDisposa
 
   /**
    * For a caller of `receive` that passes its jobs on, and reports their results: their locks last their whole time,
-   * also at a new leader.
+   * also at a new leader. Its workers cannot name rules, so it follows the stored ones.
    * @internal
    */
   keepWholeLocks(): void {
@@ -275,6 +277,9 @@ export class Queue<R = ConsumerRecord, Result = unknown> implements AsyncDisposa
     if (level < 1) throw noShareGroups(group, null)
     for (const each of await this.#admin.describeTopics(this.options.topics, { signal }))
       if (each.error === undefined) this.#member.routes.preparedFor(each.name, each.topicId)
+    const canNameRules = !this.isPlainMember && !this.#passesJobsOn
+    const storedRules = new StoredRules(this.env, this.#admin, this.options, signal)
+    await storedRules.check({ canNameRules })
     if (setsRules(settings)) await checkRules(this.cluster, this.#admin, this.options, signal)
     if (this.options.results !== undefined) await ensureResultsTopic(this.cluster, this.#admin, this.options, signal)
     await this.#writeSettings()
@@ -290,7 +295,9 @@ export class Queue<R = ConsumerRecord, Result = unknown> implements AsyncDisposa
     if (defined === undefined && !("share.isolation.level" in settings))
       await readCommitted(this.cluster, this.#admin, group, signal)
     if (defined === undefined) await storeStartAtEnd(this.cluster, this.#admin, this.options, signal)
-    this.warnings = await warnOfStoredRules(this.cluster, this.#admin, this.options, signal, this.#passesJobsOn)
+    this.warnings = storedRules.warnOfUnnamed({ reportsResults: this.#passesJobsOn })
+    if (canNameRules && defined !== undefined)
+      inBackground(this.env, "it watched the rules of a queue", storedRules.watch())
   }
 
   async #writeSettings(): Promise<void> {

@@ -1,7 +1,7 @@
 /** Turns the options with the rules of a queue into settings of the group, and checks them against the cluster. */
 import { inspect } from "node:util"
 import { isRetryTopic } from "../../core/config/letter-topics.js"
-import { hasLimit, limitNeeds, queueRulesOf, ruleSettings, rulesText } from "../../core/config/queue-rules.js"
+import { hasLimit, limitNeeds, queueRulesOf, ruleSettings } from "../../core/config/queue-rules.js"
 import type { Admin } from "../admin/admin.js"
 import { brokerCapabilities } from "../cluster/capabilities.js"
 import type { Cluster } from "../cluster/cluster.js"
@@ -13,8 +13,6 @@ import { optionMs } from "../options/duration.js"
 
 const limitOptionNames: OptionNames<QueueLimit> = { jobs: true, per: true, concurrency: true }
 
-/** The warning about stored rules must not keep a worker from starting. */
-const warningMsMax = 3_000
 const perMsMax = 86_400_000
 const countMax = 2 ** 31 - 1
 
@@ -89,39 +87,6 @@ export async function checkRules(
   }
   if (found.error === undefined && found.partitions.length > 1)
     throw new ConfigError(`limit: ${limitNeeds}, but ${name} has ${found.partitions.length} partitions`)
-}
-
-/** Returns the lines that it has logged. Says nothing if the settings may not be read, or the brokers respond late. */
-export async function warnOfStoredRules(
-  { env }: Cluster,
-  admin: Admin,
-  { group, settings }: CheckedQueueConfig,
-  signal: AbortSignal,
-  reportsResults: boolean,
-): Promise<string[]> {
-  const keys = Object.values(ruleSettings).filter((name) => !(name in settings) && name !== ruleSettings.isPaused)
-  if (keys.length === 0) return []
-  const [own] = await admin
-    .describeConfigs([{ type: "group", name: group, keys }], { signal, timeout: warningMsMax })
-    .catch((error: unknown) => (error instanceof ClientError ? [] : Promise.reject(error)))
-  if (own === undefined || own.error !== undefined) return []
-  const stored = (key: string) => own.configs.find(({ name }) => name === key)?.value ?? undefined
-  const unnamed = queueRulesOf(stored)
-  // Results count only together with `unique`, which the worker may name.
-  const withUnique = queueRulesOf((key) => (key === ruleSettings.unique ? (settings[key] ?? stored(key)) : stored(key)))
-  if (withUnique === undefined || (unnamed === undefined && !withUnique.hasResults)) return []
-  const rules = { ...withUnique, unique: unnamed?.unique ?? null }
-  const { unique, hasPriorities, hasResults } = rules
-  const named = [unique && "unique", hasLimit(rules) && "limit", hasPriorities && "priorities", hasResults && "results"]
-  const options = named.flatMap((name) => (name ? `${name}: false` : [])).join(" and ")
-  const what = `the queue ${group} has stored rules that this worker does not name, and they hold for it too: ${rulesText(rules)}`
-  const effects = [
-    unique && " Jobs with the same key are dropped, and a record without a value is no job.",
-    hasResults && !reportsResults && " Waiters get no result for the jobs of this worker.",
-  ]
-  const line = `${what}.${effects.filter(Boolean).join("")} To end the rules, start a worker of Ottla's client with ${options}`
-  env.log.log("warn", line, { groupId: group })
-  return [line]
 }
 
 /** For a worker that has got a job with a priority or a tenant. Returns the line if it has logged one. */

@@ -189,7 +189,7 @@ test("a repeated job without a result keeps that of its first run", async () => 
   await t.finish()
   await t.during(t.queue.close())
   await t.during(t.client.admin().alterShareGroupOffsets("g", [{ topic: "jobs", partition: 0, offset: 0n }]))
-  const [again] = await t.during(t.client.queue({ group: "g", topics: ["jobs"] }).receive(), "5s")
+  const [again] = await t.during(t.client.queue({ group: "g", topics: ["jobs"], unique: "last" }).receive(), "5s")
   await t.during(again!.accept())
   assert.equal(await t.result("a"), "a1")
 })

@@ -150,9 +150,44 @@ test("a worker logs the stored rules that it does not name", async () => {
     await t.during(client.queue({ group: "g", topics: ["jobs"], ...rules }).ready(), "6s")
     return lines.join()
   }
-  assert.match(await linesOf({}), /does not name.*: unique last, 2 at once\..*unique: false and limit: false/)
-  assert.match(await linesOf({ unique: "last" }), /does not name.*: 2 at once\./)
+  assert.match(await linesOf({ unique: "last" }), /does not name.*: 2 at once\..*limit: false/)
   assert.equal(await linesOf({ unique: false, limit: false }), "")
+})
+
+test("a worker that omits a stored unique is refused before it changes a rule, until it names the option", async () => {
+  await using t = await queueSite({ unique: "first" })
+  await t.during(t.queue.close())
+  const silent = () => t.client.queue({ group: "g", topics: ["jobs"], priorities: true })
+  const refusal = { name: "ConfigError", message: /unique: "first".*unique: false.*ottla config set group\/g / }
+  await t.during(assert.rejects(silent().receive({ wait: 500 }), refusal), "3s")
+  await t.during(assert.rejects(silent().run(assert.ifError), refusal))
+  assert.equal((await t.jobs()).rules?.hasPriorities, false)
+  const values: string[] = []
+  void t.client.queue({ ...t.config, unique: false }).run(({ value }) => values.push(`${value}`))
+  await t.broker.clock.advance("2s")
+  await t.send("a1 a2")
+  assert.deepEqual(values, ["a1", "a2"])
+  await t.during(silent().ready(), "6s")
+})
+
+test("a broker that responds late does not let a worker pass that omits unique", async () => {
+  await using t = await queueSite({ unique: "first" })
+  t.broker.faults.on({ api: "DescribeConfigs" }, { delayMs: 4000 })
+  const ready = t.client.queue({ group: "g", topics: ["jobs"], from: "earliest" }).ready()
+  await t.during(assert.rejects(ready, /unique: "first"/), "20s")
+})
+
+test("a running worker continues when another one changes the rules, and logs that once", async () => {
+  await using t = await queueSite({})
+  const lines: string[] = []
+  const client = t.broker.client({ logger: { warn: (line) => void lines.push(line) } })
+  const old = client.queue(t.config)
+  void old.run(() => {})
+  await t.during(old.ready(), "6s")
+  await t.during(t.client.queue({ ...t.config, unique: "last" }).ready(), "6s")
+  await t.broker.clock.advance("3m")
+  assert.deepEqual([lines.length, old.status.ready], [1, true])
+  assert.match(lines[0]!, /rules of the queue g have changed to "unique last"/)
 })
 
 test("a tombstone counts as a cancellation also if it finds no job", async () => {

@@ -187,12 +187,13 @@ test("a record that cannot be decoded has a failed span in its trace, which does
   const app = topology()
   app.stream(typed).to(topic("dead", { key: string, value: json() }))
   await broker.streams(app, { group: "app", onError: "deadLetter", logger: {}, ...options })
-  await broker.until.is("each has written a letter", async () => (await broker.records("dead")).length === 3, {
-    timeout: hangMs,
-  })
+  await broker.until.records("dead", 2, { timeout: hangMs })
+  // The queue writes its letter much later, and has a span for each delivery until then.
+  await broker.until.is("the queue has a span too", () => sdk.named("process t").length >= 3, { timeout: hangMs })
+  const spans = sdk.named("process t")
   assert.deepEqual(
-    sdk.named("process t").map((span) => [sdk.pathTo(span)[0], span.status.code, span.status.message]),
-    Array(3).fill(["send t", SpanStatusCode.ERROR, undefined]),
+    spans.map((span) => [sdk.pathTo(span)[0], span.status.code, span.status.message]),
+    Array(spans.length).fill(["send t", SpanStatusCode.ERROR, undefined]),
   )
 })
 

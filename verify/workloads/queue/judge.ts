@@ -4,7 +4,8 @@
  *
  * Each acknowledged job is processed or has a dead letter, and is processed after the redrive of its letter. No handler
  * runs too early, beyond its attempts or beyond its worker's concurrency. A delay that has begun before the first fault
- * holds through all faults. In a calm seed, each job has exactly the calls that its failures need.
+ * holds through all faults. In a calm seed, each job has exactly the calls that its failures need. A worker
+ * that cannot decode a job uses up no attempt, and writes no letter within the time of a seed.
  */
 import type { ConsumerRecord } from "../../../src/client/record.js"
 import type { World } from "../../../src/core/sim/world.js"
@@ -41,6 +42,8 @@ const factOf = ({ headers }: ConsumerRecord, name: string): string =>
 
 export class Judge {
   readonly jobs: readonly Job[]
+  /** Deliveries to a worker that could not decode the job. */
+  undecoded = 0
   readonly #isCalm: boolean
   #violation: string | undefined
   #firstFaultMs = Number.POSITIVE_INFINITY
@@ -103,7 +106,7 @@ export class Judge {
 
   verify(deadLetters: readonly ConsumerRecord[]): Record<string, number> {
     this.check()
-    const counts = { processed: 0, setAside: 0, expired: 0, redriven: 0, calls: 0 }
+    const counts = { processed: 0, setAside: 0, expired: 0, redriven: 0, calls: 0, undecoded: this.undecoded }
     for (const { id, failures, place, attempts, isProcessed } of this.jobs) {
       const { partition, offset } = place!
       const own = recordsOf(id, deadLetters)
@@ -114,6 +117,8 @@ export class Judge {
         own.some((letter) => `${factOf(letter, "partition")} ${factOf(letter, "offset")}` !== `${partition} ${offset}`)
       )
         throw new ViolationError(`a letter names another place: ${what}`)
+      if (own.some((letter) => factOf(letter, "message").includes("cannot be decoded")))
+        throw new ViolationError(`an old worker has not waited for a new one: ${what}`)
       const isExpired = own.some((letter) => factOf(letter, "message").includes("retention"))
       if (isExpired && !this.options.isBounded) throw new ViolationError(`retention has not waited: ${what}`)
       if (isExpired) counts.expired++

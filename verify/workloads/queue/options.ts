@@ -40,6 +40,8 @@ export interface QueueOptions {
   readonly redrives: boolean
   /** The group also has Kafka's dead letters, in `kafkaLetterTopic`. */
   readonly hasKafkaLetters: boolean
+  /** For this time from the start, every second worker cannot decode every third job, as in a deployment. */
+  readonly oldCodeMs: number
 }
 
 export function drawQueueOptions(random: SeededRandom): QueueOptions {
@@ -65,5 +67,6 @@ export function drawQueueOptions(random: SeededRandom): QueueOptions {
     isBounded: cleanup === "size" || (faults !== "calm" && random.chance(0.3)),
     redrives: random.chance(0.3),
     hasKafkaLetters: random.chance(0.3),
+    oldCodeMs: random.pick([0, 0, 4_000, 12_000]),
   }
 }

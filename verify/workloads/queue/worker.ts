@@ -1,6 +1,8 @@
 /** A machine that runs a queue's handler. Its process is started again after each crash or stop. */
 import { ClientCore } from "../../../src/client/core.js"
 import { unobserved } from "../../../src/client/tracing/observer.js"
+import { string } from "../../../src/client/typed/codecs.js"
+import { Topic } from "../../../src/client/typed/topic.js"
 import type { Env } from "../../../src/core/env/env.js"
 import type { SimulatedNode } from "../../../src/core/sim/node.js"
 import type { SeededRandom } from "../../../src/core/sim/random.js"
@@ -18,6 +20,8 @@ export class Worker {
     private readonly options: QueueOptions,
     private readonly judge: Judge,
     private readonly random: SeededRandom,
+    /** The world's time until which it cannot decode every third job. */
+    private readonly oldUntilMs: number,
   ) {}
 
   start(): void {
@@ -32,9 +36,16 @@ export class Worker {
     const observer = { ...unobserved, batch: { hasSubscribers: true, publish: acquired } }
     const client = new ClientCore(env, { bootstrap: cluster.bootstrap, requestTimeout: 3_000 }, observer)
     let running = 0
+    const decode = (bytes: Buffer): string => {
+      if (machine.world.nowMs >= this.oldUntilMs || Number(`${bytes}`) % 3 !== 0) return `${bytes}`
+      open--
+      judge.undecoded++
+      throw new Error("the job has a new form")
+    }
+    const typed = new Topic(topic, { key: string, value: { encode: string.encode, decode } })
     this.#client = client
     client
-      .queue({ group, topics: [topic] })
+      .queue({ group, topics: [this.oldUntilMs > 0 ? typed : topic] })
       .run(
         async ({ value }, { attempt }) => {
           const job = judge.started(Number(String(value)), attempt, ++running, env.clock.wallMs())

@@ -44,7 +44,7 @@ const work = defineCommand({
       unique: {
         kind: "enum",
         values: ["first", "last", "none"],
-        brief: "Keep only this one of the waiting jobs of a key; default: the group's setting, at first none",
+        brief: "Keep only this one of the waiting jobs of a key; required once the group has stored first or last",
         optional: true,
       },
       priorities: {

@@ -133,7 +133,12 @@ test("list and describe show the rules of a queue, its replaced and cancelled jo
     assert.match(await ok(line), / 1 +1 +paused, unique last, 9 per 1m\n.*\nyearly +pages +@yearly +UTC +- +\d+-01-01/s)
   for (const name of ["queue list", "queue schedules"] as const)
     assert.deepEqual(Object.keys(await first(`ottla ${name}`)), jsonKeys[name])
-  assert.equal(await ok("ottla queue resume u && ottla queue work u --topic pages -- sh -c 'cat; kill $PPID'"), "3")
+  const silent = await broker.shell("ottla queue work u --topic pages --idle 1s -- cat")
+  assert.deepEqual([silent.code, /--unique last.*--unique none/.test(silent.err)], [2, true])
+  assert.equal(
+    await ok("ottla queue resume u && ottla queue work u --topic pages --unique last -- sh -c 'cat; kill $PPID'"),
+    "3",
+  )
   assert.match((await broker.shell("ottla queue pause typo")).err, /there is no queue typo/)
 })
 

@@ -1,5 +1,6 @@
 /** `ottla queue work`: runs a program for each record of a queue. */
 import type { ConsumerRecord, JobContext } from "../../../client/index.js"
+import { UnnamedUniqueError } from "../../../client/queue/stored-rules.js"
 import { outliveReaders } from "../../command/broken-pipe.js"
 import { CommandError, UsageError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
@@ -110,7 +111,7 @@ export const work = (
       }
       // The run reports the same errors.
       queue.ready({ signal: stop.signal }).then(announce, () => {})
-      await run.finally(() => clearInterval(idleCheck))
+      await run.catch(inOwnTerms.bind(undefined, group)).finally(() => clearInterval(idleCheck))
       if (failure !== undefined) throw failure
       return undefined
     },
@@ -119,6 +120,13 @@ export const work = (
       logger: { ...commandLogger(io), warn: warn.bind(undefined, io), error: warn.bind(undefined, io) },
     },
   )
+
+function inOwnTerms(group: string, error: unknown): never {
+  if (!(error instanceof UnnamedUniqueError)) throw error
+  throw new UsageError(
+    `the queue ${group} drops jobs with the same key. Write --unique ${error.unique} to keep this rule, or --unique none to end it`,
+  )
+}
 
 /** Prints a line of the client with the record and the error that it is about. */
 function warn(io: Io, line: string, fields: object = {}): void {
