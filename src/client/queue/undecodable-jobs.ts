@@ -11,7 +11,7 @@ import { CodecError } from "../errors.js"
 import { Ack } from "./lock.js"
 import type { Job } from "./running-jobs.js"
 
-const line = `this worker cannot decode a job, and leaves it to other workers. It becomes a dead letter if none has decoded it after ${undecodableMinutes} minutes`
+export const declinedLine = `this worker cannot decode a job, and leaves it to other workers. It becomes a dead letter if none has decoded it after ${undecodableMinutes} minutes`
 /** Such a job comes again and again. */
 const warningGapMs = 60_000
 
@@ -36,7 +36,7 @@ export class UndecodableJobs {
     if (!lock.isSettled && lock.lost === undefined) return false
     if (this.clock.monotonicMs() < this.#quietUntilMs) return true
     this.#quietUntilMs = this.clock.monotonicMs() + warningGapMs
-    this.failures.warn(line, job.record, error, {})
+    this.failures.warn(declinedLine, job.record, error, {})
     return true
   }
 }

@@ -10,7 +10,7 @@ import { ConfigError } from "../../client/errors.js"
 import { isLoopbackHost, resolveHttpListeners } from "../../core/config/http-listeners.js"
 import { pause } from "../../core/env/waiting.js"
 import { wallStartMs } from "../../core/sim/clock.js"
-import { World } from "../../core/sim/world.js"
+import { type LogLine, World } from "../../core/sim/world.js"
 import { Broker, type BrokerState, type HttpApi, healDisks } from "./broker.js"
 import { TestCluster, type WorldTime } from "./cluster.js"
 import { directoryFiles } from "./directory-files.js"
@@ -90,10 +90,10 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
   const openRegistry = options.registry ? await (await import("./registry.js")).loadRegistry() : undefined
   const hasRealWork = storage !== "memory" || port !== false || hasHttp
   const wallMs = state?.wallMs ?? options.now?.getTime() ?? real.wallMs()
-  const world = quietWorld(seed, wallMs)
+  const world = quietWorld(seed, wallMs, (line) => live.warnings.logged(line))
   const store = settings["rsm.config.storage.root"]
   if (store !== undefined) Object.assign(world.objects.bucket(store).faults, instantStore)
-  const live = new LiveTime(world.scheduler, real, options.clock === "manual", hasRealWork)
+  const live: LiveTime = new LiveTime(world.scheduler, real, options.clock === "manual", hasRealWork)
   const time = liveWorldTime(live, () => cluster)
   const track = <T>(call: Promise<T>) => live.track(call)
   const failures: string[] = []
@@ -186,8 +186,9 @@ const noTime = { latencyNs: { least: 0, spread: 0 }, syncLatencyNs: { least: 0, 
 const instantStore = { latencyMs: 0, latencyJitterMs: 0, bytesPerSecond: Number.POSITIVE_INFINITY } as const
 
 /** A world without faults and latencies. A test can add them. */
-function quietWorld(seed: string | number, wallMs: number): World {
+function quietWorld(seed: string | number, wallMs: number, onLog: (line: LogLine) => void): World {
   return new World(seed, {
+    onLog,
     network: { latencyNs: { least: 0, spread: 0 }, chunkBytesMax: 1 << 20 },
     interleaveChance: 0,
     buggifyArmChance: 0,

@@ -1,9 +1,13 @@
 /**
- * Warns when a test may wait for a clock that does not move: the manual clock, or fake timers of the test runner.
+ * Warns when a test may wait for a clock that does not move: the manual clock, or fake timers of the test runner. It
+ * also warns of a job whose dead letter comes too late for a test.
  *
  * The broker cannot know what a test waits for, so these warnings never fail it. Each is printed once for a broker.
  */
+import { declinedLine } from "../../client/queue/undecodable-jobs.js"
+import { undecodableMinutes } from "../../core/config/queue-rules.js"
 import type { Timer } from "../../core/env/env.js"
+import type { LogLine } from "../../core/sim/world.js"
 import type { RealWorld } from "./real-world.js"
 
 /** Real time until a warning. */
@@ -13,6 +17,7 @@ export class StallWarnings {
   #clockTimer: Timer | undefined
   #fakeTimersCheck: Timer | undefined
   #hasWarnedOfClock = false
+  #hasWarnedOfJob = false
 
   constructor(private readonly real: RealWorld) {}
 
@@ -49,6 +54,15 @@ export class StallWarnings {
         )
     }
     this.#fakeTimersCheck = this.real.after(stallMs, check, false)
+  }
+
+  /** Call it for each log line. A client without a `logger` prints none of them. */
+  logged({ message, fields }: LogLine): void {
+    if (message !== declinedLine || this.#hasWarnedOfJob) return
+    this.#hasWarnedOfJob = true
+    this.real.warn(
+      `a job of the queue ${fields?.groupId} waits ${undecodableMinutes} minutes for a worker that can decode it. For its dead letter, await broker.clock.advance("${undecodableMinutes + 1}m"). ${fields?.error}`,
+    )
   }
 
   close(): void {

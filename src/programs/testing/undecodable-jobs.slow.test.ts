@@ -2,6 +2,7 @@ import assert from "node:assert/strict"
 import { test } from "node:test"
 import { type Codec, type QueueConfig, string, topic } from "../../client/index.js"
 import { queueSite } from "./fixtures/queue-site.js"
+import { watchedBroker } from "./fixtures/watched-broker.js"
 
 /** A worker of version N decodes the jobs whose last character is a number up to N. */
 const upTo = (version: number): Codec<string> => ({
@@ -116,4 +117,20 @@ test("with a broker that does not keep undecodable jobs, the dead letter comes a
   await t.worker(1)
   await t.send("2")
   assert.deepEqual([await t.dead(), (await t.jobs()).partitions[0]!.firstUnfinishedOffset], ["2", null])
+})
+
+test("the test broker says once why an invalid job has no dead letter yet", async () => {
+  await using watched = await watchedBroker({ clock: "manual", topics: { jobs: 1 } })
+  const { broker } = watched
+  const jobs = topic("jobs", { key: string, value: upTo(1) })
+  void broker
+    .client()
+    .queue({ group: "g", topics: [jobs] })
+    .run(() => {})
+  await broker.produce("jobs", { value: "2" })
+  await broker.clock.advance("16m")
+  await broker.until.records("g.dead-letters", 1)
+  const warnings = await watched.warningsAfter(0)
+  assert.equal(warnings.length, 1)
+  assert.match(warnings[0]!, /queue g waits 15 minutes.*advance\("16m"\).*unknown form/)
 })
