@@ -61,6 +61,7 @@ import { type FetchWaits, fetchWaits } from "./queue/fetch-plan.js"
 import { type QueueConfig, queueOptions } from "./queue/options.js"
 import { Job, type JobConfig } from "./queue/job.js"
 import { JobFinder } from "./queue/job-finder.js"
+import { JobOutboxes } from "./queue/outbox-check.js"
 import { Queue } from "./queue/queue.js"
 import { type ReadTopic, topicsOption } from "./options/read-topics.js"
 import type { RecordOf } from "./typed/topic.js"
@@ -111,6 +112,8 @@ export class ClientCore implements AsyncDisposable {
   #scheduler: Scheduler | undefined
   #followers: Followers | undefined
   #jobFinder: JobFinder | undefined
+  /** @internal */
+  readonly outboxes: JobOutboxes = new JobOutboxes()
   #acceptsMembers = true
   #isClosed = false
   readonly #closing: Closing
@@ -280,7 +283,7 @@ export class ClientCore implements AsyncDisposable {
   /** The job of a key in a queue with `results`: tells its state, and waits for its result. Errors: ConfigError. */
   job<const T extends ReadTopic, Result = unknown>(config: JobConfig<T, Result>): Job<Result> {
     if (this.#isClosed) throw new ClosedError("the client")
-    return new Job((this.#jobFinder ??= new JobFinder(this.#cluster)), config as JobConfig)
+    return new Job((this.#jobFinder ??= new JobFinder(this.#cluster)), this.outboxes, config as JobConfig)
   }
 
   /**

@@ -211,7 +211,8 @@ export type {
   SendBackOptions,
 } from "./queue/dead-letters.js"
 export type { Delivery } from "./queue/delivery.js"
-export { type Job, type JobConfig, JobError, type JobState } from "./queue/job.js"
+export { type Job, type JobConfig, JobError } from "./queue/job.js"
+export type { JobState, JobStatus, KnownJobStatus } from "./queue/job-status.js"
 export { LockLostError } from "./queue/lock.js"
 export type {
   AcceptOptions,

@@ -1,5 +1,5 @@
 /**
- * Runs the statements of the relay.
+ * Runs the statements of the relay, and those of the waiters for its rows.
  *
  * Each is its own transaction, so a frozen process holds no lock. Those that need the lease name its epoch,
  * so they have no effect after another relay has taken over.
@@ -36,6 +36,12 @@ export interface OutboxRow {
   readonly record: AnyTimeRecord
 }
 
+export interface KeyedRow {
+  readonly id: string
+  /** 0: it has no delay. */
+  readonly notBeforeMs: number
+}
+
 export interface Overview {
   readonly oldestRowAgeMs: number
   /** What the relay with the lease reports. */
@@ -66,6 +72,12 @@ const rowsSql: Sql = ({
       LATERAL (SELECT * FROM ${outbox} WHERE topic >= wanted ORDER BY topic, id LIMIT $2::text::integer) AS own
     WHERE own.topic = wanted) AS chosen
   WHERE coalesce(bytes_before, 0) < ${batchBytesMax} ORDER BY chosen.id`
+
+/** `$1` is a list of `TOPIC KEY`, with the key in hex. A tombstone is no job. */
+const newestJobsSql: Sql = ({ outbox }) => `SELECT DISTINCT ON (name) name, own.id::text, not_before_ms::text
+  FROM unnest(string_to_array($1::text, ',')) AS name
+    JOIN ${outbox} AS own ON topic = split_part(name, ' ', 1) AND key = decode(split_part(name, ' ', 2), 'hex')
+  WHERE value IS NOT NULL ORDER BY name, own.id DESC`
 
 const bytesOf = (text: SqlValue): Buffer | null => (text === null ? null : Buffer.from(text, "base64"))
 
@@ -225,5 +237,20 @@ export class RelayTables {
   /** The oldest rows of each topic, in the order of their ids. */
   async oldest(topics: readonly string[], rowsPerTopic: number): Promise<OutboxRow[]> {
     return (await this.#rows<Columns>("work", rowsSql, topics.join(), String(rowsPerTopic))).map(rowOf)
+  }
+
+  /** The newest job of each key, in the order of `wanted`. */
+  async newestJobs(wanted: readonly { topic: string; key: Uint8Array }[]): Promise<(KeyedRow | undefined)[]> {
+    type Row = Pick<Columns, "id" | "not_before_ms"> & { name: string }
+    const names = wanted.map(({ topic, key }) => `${topic} ${Buffer.from(key).toString("hex")}`)
+    const rows = await this.#rows<Row>("poll", newestJobsSql, [...new Set(names)].join())
+    const found = new Map(rows.map(({ name, id, not_before_ms }) => [name, { id, notBeforeMs: Number(not_before_ms) }]))
+    return names.map((name) => found.get(name))
+  }
+
+  /** Those whose rows are in the outbox. */
+  async idsAmong(ids: readonly string[]): Promise<string[]> {
+    const sql: Sql = ({ outbox }) => `SELECT id::text FROM ${outbox} WHERE id = ANY ($1::text::bigint[])`
+    return (await this.#rows<{ id: string }>("poll", sql, `{${ids}}`)).map(({ id }) => id)
   }
 }

@@ -25,6 +25,7 @@ import { clusterOf } from "./relay-cluster.js"
 import { RelayTables } from "./relay-tables.js"
 import { checkSchema } from "./tables.js"
 import { type Transaction, Transactions } from "./transactions.js"
+import { UnsentJobs } from "./unsent-jobs.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
 
 const recordBytesMax = 32 << 20
@@ -70,7 +71,7 @@ export interface PostgresStore<Tx> {
   ): (record: R, context: HandlerContext) => Promise<void>
 }
 
-/** Creates the store of a database. Errors: ConfigError. */
+/** Creates the store of a database. From then on, `client.job` also looks into its outbox. Errors: ConfigError. */
 export function postgres<Connection extends PgClient, Tx>(
   client: ClientCore,
   pool: PgPool<Connection>,
@@ -109,6 +110,7 @@ export function postgres(
   const parts = { client, database, layouts, recordBytesMax: bytesMax, newEventId: eventIds(env) }
   const once = new Once(parts, transactions, keepMs)
   const relayTables = new RelayTables(database, layouts, env.timers)
+  const unsentJobs = client.outboxes.add(new UnsentJobs(given, schema, relayTables))
   // A typed topic keeps the order of its records for each sender, so a transaction always gets the same one.
   const outboxes = new WeakMap<Transaction, Outbox>()
   return {
@@ -125,6 +127,7 @@ export function postgres(
     outbox(tx) {
       if (Object(tx) !== tx || tx === given) throw new ConfigError("outbox: give it the open transaction")
       const transaction = transactions.of(tx!)
+      unsentJobs.isUsed = true
       const outbox = outboxes.get(transaction) ?? new TransactionOutbox(parts, transaction)
       outboxes.set(transaction, outbox)
       return outbox

@@ -29,6 +29,11 @@ export interface JobQuestion {
 export interface FoundJob {
   readonly state: JobStateName
   readonly value: Buffer | null
+  /** -1 or absent: unknown. */
+  readonly attempts?: number
+  readonly notBeforeMs?: number
+  readonly isFromOutbox?: boolean
+  /** What holds up the answer or the job. */
   readonly obstacle: string | null
   /** For the next question of this waiter. */
   readonly place: JobPlace | undefined
@@ -130,10 +135,11 @@ export class JobFinder {
         continue
       }
       for (const [at, { place, resolve }] of part.entries()) {
-        const { state, offset, value } = own.jobs[at]!
+        const { state, offset, value, ...details } = own.jobs[at]!
         const logEnd = place.logEnd < 0 ? own.logEnd : place.logEnd
         const next = { ...place, logEnd, awaited: place.awaited < 0 ? offset : place.awaited }
         resolve({
+          ...details,
           state: stateNames[state] ?? "again",
           value: value && Buffer.from(value),
           obstacle: own.obstacle,

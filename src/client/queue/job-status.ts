@@ -1,35 +1,64 @@
-/** Asks for the state of a job within a time limit, for the HTTP API, the commands and the console. */
-import type { Timers } from "../../core/env/env.js"
-import { TimeoutError } from "../errors.js"
-import type { Job, JobStatus } from "./job.js"
+/** Declares the status of a job, and builds it from the answer of the brokers. All ways to ask for a job use it. */
+import type { FoundJob } from "./job-finder.js"
 
-export interface StatusLimits {
-  /** For the ending of the job. Default: 0. */
-  readonly waitMs?: number
-  /** For its state after that time. */
-  readonly answerMsMax: number
-  readonly signal?: AbortSignal
+/** `unknown`: the queue has no unfinished job and no outcome for the key, or the job may be in an outbox. */
+export type JobState = "delayed" | "ready" | "running" | "done" | "failed" | "cancelled" | "unknown"
+
+export interface KnownJobStatus<Result = unknown> {
+  readonly state: JobState
+  /** Those that have begun since the job was sent or redriven. Absent for an unknown job, and from release 0.7. */
+  readonly attempts?: number
+  /** When a delayed job gets ready, in milliseconds since 1970. Absent while it waits for another job of its key. */
+  readonly notBefore?: number
+  /** What the handler has returned, and null for undefined. Absent unless the job is done and has a result. */
+  readonly result?: Result
+  /** Why the job has failed, has no result, waits in an outbox, or is unknown. */
+  readonly reason?: string
 }
 
-/** Errors: those of `Job.state`. */
-export async function statusWithin(
-  timers: Timers,
-  job: Job,
-  { waitMs = 0, answerMsMax, signal }: StatusLimits,
-): Promise<JobStatus> {
-  const ask = async (call: "outcome" | "status", limitMs: number): Promise<JobStatus | undefined> => {
-    const late = new AbortController()
-    const timer = timers.after(limitMs, () => late.abort())
-    try {
-      return await job[call]({ signal: signal === undefined ? late.signal : AbortSignal.any([signal, late.signal]) })
-    } catch (error) {
-      if (error !== late.signal.reason) throw error
-      return undefined
-    } finally {
-      timer.cancel()
-    }
+export interface JobStatus<Result = unknown> extends KnownJobStatus<Result> {
+  /**
+   * The ending of the key's last job, if an outbox has sent it and this client cannot look there. The state is
+   * `unknown` then, because a later job may be in that outbox. If the key is used only once, this is your job.
+   */
+  readonly last?: KnownJobStatus<Result>
+}
+
+/** Its result is not decoded. */
+export type StoredStatus = JobStatus<Buffer | null>
+
+function knownStatusOf({ state, value, obstacle, attempts = -1, notBeforeMs = 0 }: FoundJob): StoredStatus {
+  const counted = { ...(attempts >= 0 && { attempts }), ...(notBeforeMs > 0 && { notBefore: notBeforeMs }) }
+  if (state === "done") return { state, ...counted, result: value }
+  if (state === "failed") return { state, ...counted, reason: value?.toString() ?? "" }
+  if (state === "unreported") return { state: "done", ...counted, ...(value !== null && { reason: value.toString() }) }
+  if (state === "unknown") return { state, ...(obstacle !== null && { reason: obstacle }) }
+  return { state: state as JobState, ...counted }
+}
+
+/** For a final answer. `gap`: see `OutboxCheck`. */
+export function statusOf(found: FoundJob, gap: string | undefined): StoredStatus {
+  const known = knownStatusOf(found)
+  if (!found.isFromOutbox || gap === undefined) return known
+  const reason = `an outbox has sent the last job of the key, and may hold a later one: ${gap}`
+  return { state: "unknown", reason, last: known }
+}
+
+export function unsentStatus(notBefore: number, wallMs: number): StoredStatus {
+  const reason = "it is in the outbox until a relay sends it"
+  return notBefore > wallMs
+    ? { state: "delayed", attempts: 0, notBefore, reason }
+    : { state: "ready", attempts: 0, reason }
+}
+
+/** Errors: those of `decode`. */
+export async function decodedStatus<Result>(
+  { result, last, ...others }: StoredStatus,
+  decode: (bytes: Buffer | null) => Promise<Result>,
+): Promise<JobStatus<Result>> {
+  return {
+    ...others,
+    ...(result !== undefined && { result: await decode(result) }),
+    ...(last !== undefined && { last: await decodedStatus(last, decode) }),
   }
-  const found = (waitMs > 0 ? await ask("outcome", waitMs) : undefined) ?? (await ask("status", answerMsMax))
-  if (found === undefined) throw new TimeoutError(`the brokers have not found the job within ${answerMsMax} ms`)
-  return found
 }

@@ -8,7 +8,16 @@ import type { ReadTopic, Sent } from "../options/read-topics.js"
 import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 import type { Codec } from "../typed/codecs.js"
 import type { FoundJob, JobFinder, JobPlace } from "./job-finder.js"
+import {
+  decodedStatus,
+  type JobState,
+  type JobStatus,
+  type StoredStatus,
+  statusOf,
+  unsentStatus,
+} from "./job-status.js"
 import { groupOption } from "./options.js"
+import { type JobOutboxes, OutboxCheck } from "./outbox-check.js"
 import { ResultCodec } from "./result-codec.js"
 import { passingErrors } from "./settle-jobs.js"
 
@@ -24,10 +33,7 @@ export interface JobConfig<T extends ReadTopic = ReadTopic, Result = unknown> {
 
 const jobOptionNames: OptionNames<JobConfig> = { group: true, topic: true, key: true, results: true }
 
-/** `unknown`: the queue has no unfinished job and no outcome for the key. */
-export type JobState = "delayed" | "ready" | "running" | "done" | "failed" | "cancelled" | "unknown"
-
-/** A job has no result. `code`: `JOB_FAILED`, `JOB_CANCELLED`, `JOB_UNKNOWN` or `NO_RESULT`. */
+/** A job has no result. `code`: `JOB_FAILED`, `JOB_CANCELLED`, `JOB_UNKNOWN`, `NO_RESULT` or `OUTBOX_UNCHECKED`. */
 export class JobError extends ClientError {
   override name = "JobError"
   constructor(
@@ -38,17 +44,6 @@ export class JobError extends ClientError {
   ) {
     super(code, message, false)
   }
-}
-
-/** @internal */
-export interface JobStatus {
-  readonly state: JobState
-  /** The stored result of a job that is done. Undefined: its worker has reported none. */
-  readonly result?: Buffer | null
-  /** Why the job has failed, or why its result cannot be stored. */
-  readonly error?: string
-  /** Why a job may be unknown. */
-  readonly cause?: string
 }
 
 /** A call waits so long for the brokers, and `result` for a job that they do not know yet. */
@@ -66,6 +61,7 @@ export class Job<Result = unknown> {
   /** Errors: ConfigError. */
   constructor(
     private readonly finder: JobFinder,
+    private readonly outboxes: JobOutboxes,
     config: JobConfig,
   ) {
     refuseUnknownOptions("a job", config, jobOptionNames)
@@ -75,25 +71,30 @@ export class Job<Result = unknown> {
   }
 
   /**
-   * Returns the state of the key's job. Errors: BrokerError if the queue has no `results` or a permission is missing;
+   * Returns the state, the attempts, the next time, and the result or the reason of the key's job, also if it has
+   * failed. Errors: BrokerError if the queue has no `results` or a permission is missing; CodecError;
    * TimeoutError; ClientError with the code `KEYS_EXCEEDED`; the signal's reason.
    */
+  async status(options: Abortable = {}): Promise<JobStatus<Result>> {
+    return decodedStatus(await this.storedStatus(options), (bytes) => this.#codec.decode(bytes) as Promise<Result>)
+  }
+
+  /** Returns only the state. Errors: JobError with the code `OUTBOX_UNCHECKED`; those of `status`. */
   async state(options: Abortable = {}): Promise<JobState> {
-    return (await this.status(options)).state
+    return this.#checked(await this.storedStatus(options)).state
   }
 
   /**
    * Waits until the job has ended, and returns what its handler has returned; null for undefined. It waits a minute for
-   * a job that the brokers do not know yet, and then as long as the job needs. Errors: JobError; CodecError; those of
-   * `state`.
+   * a job that the brokers do not know yet, and then as long as the job needs. Errors: JobError; those of `status`.
    */
   async result(options: Abortable = {}): Promise<Result> {
-    const { state, result, error, cause } = await this.outcome(options)
+    const { state, result, reason } = this.#checked(await this.storedOutcome(options))
     if (result !== undefined) return (await this.#codec.decode(result)) as Result
-    if (state === "failed") throw new JobError("JOB_FAILED", `${this.#name} has failed: ${error}`, error)
+    if (state === "failed") throw new JobError("JOB_FAILED", `${this.#name} has failed: ${reason}`, reason)
     if (state === "cancelled") throw new JobError("JOB_CANCELLED", `${this.#name} was cancelled`)
-    if (state === "done" && error !== undefined)
-      throw new JobError("NO_RESULT", `${this.#name} is done, but its result cannot be stored: ${error}`, error)
+    if (state === "done" && reason !== undefined)
+      throw new JobError("NO_RESULT", `${this.#name} is done, but its result cannot be stored: ${reason}`, reason)
     if (state === "done")
       throw new JobError(
         "NO_RESULT",
@@ -101,15 +102,15 @@ export class Job<Result = unknown> {
       )
     throw new JobError(
       "JOB_UNKNOWN",
-      `${this.#name} is unknown: ${cause ?? `it was not sent to ${this.#key.name}, an operator has removed it, or its outcome has expired`}`,
+      `${this.#name} is unknown: ${reason ?? `it was not sent to ${this.#key.name}, an operator has removed it, or its outcome has expired`}`,
     )
   }
 
   /**
-   * Like `state`, with the outcome.
+   * Like `status`, without decoding.
    * @internal
    */
-  status(options: Abortable = {}): Promise<JobStatus> {
+  storedStatus(options: Abortable = {}): Promise<StoredStatus> {
     return this.#askUntil(options, ({ state }) => state !== "again")
   }
 
@@ -117,10 +118,17 @@ export class Job<Result = unknown> {
    * Like `result`, but returns each ending.
    * @internal
    */
-  outcome(options: Abortable = {}): Promise<JobStatus> {
+  storedOutcome(options: Abortable = {}): Promise<StoredStatus> {
     const isLost = ({ state, place }: FoundJob) =>
       (state === "unknown" || state === "forgotten") && (place?.awaited ?? -1) >= 0
     return this.#askUntil(options, (found) => isEnded(found) || isLost(found), ["delayed", "ready", "running", "again"])
+  }
+
+  #checked(status: StoredStatus): StoredStatus {
+    if (status.last === undefined) return status
+    const advice =
+      "Ask with the client that you give to postgres(). For a key that is used once, status() has it as last"
+    throw new JobError("OUTBOX_UNCHECKED", `${this.#name} is unknown, because ${status.reason}. ${advice}`)
   }
 
   get #name(): string {
@@ -132,7 +140,7 @@ export class Job<Result = unknown> {
     options: Abortable,
     isFinal: (found: FoundJob) => boolean,
     patientStates: readonly FoundJob["state"][] = [],
-  ): Promise<JobStatus> {
+  ): Promise<StoredStatus> {
     refuseUnknownOptions("a call of a job", options, onlySignal)
     const { finder } = this
     const { clock, timers } = finder.cluster.env
@@ -142,24 +150,31 @@ export class Job<Result = unknown> {
       topic: this.#key.name,
       key: Buffer.from(await encodedKey(this.#key), "latin1"),
     }
-    for (let place: JobPlace | undefined; ;) {
-      const found = await unlessAborted(options, () => finder.ask({ ...question, place })).catch((error: unknown) => {
+    const check = new OutboxCheck(this.outboxes, question.topic, question.key)
+    const ask = async (place: JobPlace | undefined): Promise<FoundJob> => {
+      finder.closed.throwIfAborted()
+      if (check.hasPassed || (await check.ask()) === undefined) return finder.ask({ ...question, place })
+      return { state: "ready", value: null, obstacle: null, place: undefined }
+    }
+    for (let place: JobPlace | undefined, missedSinceMs = beganMs; ;) {
+      const found = await unlessAborted(options, () => ask(place)).catch((error: unknown) => {
         const passes = error instanceof ClientError && (error.retriable || passingErrors.has(error.code))
         if (!passes || options.signal?.aborted) throw error
         return error
       })
       const nowMs = clock.monotonicMs()
       if (!(found instanceof ClientError)) {
-        if (isFinal(found)) return this.#statusOf(found)
+        if (isFinal(found)) return this.#statusOf(found, check)
         // The job may still be sent, so the next question is a first one.
         place = found.state === "unknown" || found.state === "forgotten" ? undefined : found.place
       }
+      if (check.unsent !== undefined) missedSinceMs = nowMs
       const isSeen =
         (place?.awaited ?? -1) >= 0 || (!(found instanceof ClientError) && patientStates.includes(found.state))
-      if (!isSeen && nowMs - beganMs >= unknownJobMsMax) {
+      if (!isSeen && nowMs - missedSinceMs >= unknownJobMsMax) {
         if (found instanceof ClientError)
           throw new TimeoutError(`${this.#name} cannot be found now: ${found.message}`, found)
-        return this.#statusOf(found)
+        return this.#statusOf(found, check)
       }
       // The pauses end at multiples of their length, so that waiters share requests.
       const stepMs = Math.min(pauseMs.max, 2 ** Math.floor(Math.log2(Math.max(pauseMs.min, (nowMs - beganMs) / 4))))
@@ -167,7 +182,9 @@ export class Job<Result = unknown> {
     }
   }
 
-  #statusOf({ state, value, obstacle }: FoundJob): JobStatus {
+  #statusOf(found: FoundJob, { unsent, gap }: OutboxCheck): StoredStatus {
+    if (unsent !== undefined) return unsentStatus(unsent.notBeforeMs, this.finder.cluster.env.clock.wallMs())
+    const { state, obstacle } = found
     if (state === "again")
       throw new TimeoutError(
         `${this.#name} cannot be found now: ${obstacle ?? "the brokers are still reading the keys"}`,
@@ -177,10 +194,6 @@ export class Job<Result = unknown> {
         "a record of the results topic is damaged, or a broker of release 0.7 has more keys than ottla.queue.unique.keys.max"
       throw new ClientError("KEYS_EXCEEDED", `${this.#name} cannot be found: ${why}`, false)
     }
-    if (state === "done") return { state, result: value }
-    if (state === "failed") return { state, error: value?.toString() ?? "" }
-    if (state === "unreported" && value !== null) return { state: "done", error: value.toString() }
-    if (state === "unknown" && obstacle !== null) return { state, cause: obstacle }
-    return { state: state === "unreported" ? "done" : state }
+    return statusOf(found, gap)
   }
 }

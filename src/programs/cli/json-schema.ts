@@ -55,7 +55,7 @@ export const jsonKeys = {
     "jobs",
   ],
   /** One object. `result` is the stored text, which is JSON unless the workers have another codec. */
-  "queue job": ["state", "result", "resultEncoding", "reason"],
+  "queue job": ["state", "attempts", "notBefore", "result", "resultEncoding", "reason", "last"],
   /** `topic`, `partition` and `offset` are those of the record that has failed. An encoding is utf8 or base64. */
   "queue peek": [
     "topic",

@@ -58,6 +58,32 @@ test("what a handler returns is the result, what it throws the reason, and a ref
   assert.equal(calls.sort().join(""), "abccccde")
 })
 
+test("one call has the state, the attempts, the next time, and the result or the reason", async () => {
+  await using t = await site()
+  const status = (key: string) => t.during(t.job(key).status())
+  const failures = new Map([
+    ["a", 1],
+    ["b", 2],
+  ])
+  await t.send("a1 b1")
+  assert.deepEqual(await status("a"), { state: "ready", attempts: 0 })
+  const startMs = t.broker.clock.nowMs
+  void t.queue.run(({ key }, { attempt }) => (attempt > failures.get(`${key}`)! ? [1] : Promise.reject("no good")), {
+    retry: { attempts: 2, delay: "1m" },
+  })
+  await t.broker.clock.advance("1s")
+  const { notBefore, ...delayed } = await status("a")
+  assert.deepEqual(delayed, { state: "delayed", attempts: 1 })
+  assert.ok(notBefore! > startMs + 20_000 && notBefore! < startMs + 120_000, `${notBefore! - startMs}`)
+  await t.broker.clock.advance("2m")
+  await t.restart()
+  assert.deepEqual(await Promise.all([status("a"), t.job("b").status(), t.job("c").status()]), [
+    { state: "done", attempts: 2, result: [1] },
+    { state: "failed", attempts: 2, reason: "no good" },
+    { state: "unknown" },
+  ])
+})
+
 test("results go through the codec of the queue, and long keys and other topics do not mix", async () => {
   await using t = await site({ results: string, topics: ["jobs", "wide"] })
   const jobs = ["jobs", "wide"].flatMap((topic) => ["1", "2"].map((end) => ({ topic, key: "k".repeat(100) + end })))

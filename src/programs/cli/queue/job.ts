@@ -2,9 +2,10 @@
 import { isUtf8 } from "node:buffer"
 import { isForbidden } from "../../../client/queue/redrive/letters.js"
 import { readGroupSettings } from "../../../client/queue/group-settings.js"
-import type { JobStatus } from "../../../client/queue/job.js"
-import { statusWithin } from "../../../client/queue/job-status.js"
+import type { StoredStatus } from "../../../client/queue/job-status.js"
 import { refuseOtherBrokers } from "../../../client/queue/rules.js"
+import { statusWithin } from "../../../client/queue/status-within.js"
+import { plural } from "../../../core/base/format.js"
 import { exitCodes, NotFoundError, UsageError } from "../../command/errors.js"
 import type { Io } from "../../command/io.js"
 import { commandTimeoutMs, runSession, type Session, type SessionFlags } from "../../command/session.js"
@@ -34,10 +35,21 @@ async function checkNames({ client, admin }: Session, group: string, topic: stri
   if (!topics.includes(topic)) throw new NotFoundError(`the queue ${group} does not read the topic ${topic}`)
 }
 
-function rowOf({ state, result, error }: JobStatus) {
+function rowOf({ state, attempts, notBefore, result, reason }: StoredStatus) {
   const resultEncoding = !result || isUtf8(result) ? "utf8" : "base64"
   const text = result === null ? "null" : result?.toString(resultEncoding)
-  return { state, result: text ?? null, resultEncoding, reason: error ?? null }
+  const progress = { attempts: attempts ?? null, notBefore: notBefore ?? null }
+  return { state, ...progress, result: text ?? null, resultEncoding, reason: reason ?? null }
+}
+
+/** The words after "the job". */
+function textOf({ state, attempts, notBefore, result, reason, last }: StoredStatus): string {
+  const until = notBefore === undefined ? "" : ` until ${new Date(notBefore).toISOString()}`
+  const count = attempts ? ` (${plural(attempts, "attempt")})` : ""
+  const start = `${state === "failed" ? "has failed" : `is ${state}${until}`}${count}`
+  if (last !== undefined) return `${start}, because ${reason}. The last job, which -o json shows, ${textOf(last)}`
+  if (state !== "done" || result !== undefined) return reason === undefined ? start : `${start}: ${reason}`
+  return `${start}, but ${reason === undefined ? "its worker has reported no result" : `its result cannot be stored: ${reason}`}`
 }
 
 export const job = (io: Io, { topic, key, wait, output, ...flags }: JobFlags, group: string): Promise<number> =>
@@ -46,16 +58,16 @@ export const job = (io: Io, { topic, key, wait, output, ...flags }: JobFlags, gr
     if (topic === undefined || key === undefined) throw new UsageError("name the job with --topic and --key")
     await checkNames(session, group, topic)
     const asked = client.job({ group, topic, key })
-    const status = await (wait ? asked.outcome() : statusWithin(env.timers, asked, { answerMsMax: commandTimeoutMs }))
+    const status = await (wait
+      ? asked.storedOutcome()
+      : statusWithin(env.timers, asked, { answerMsMax: commandTimeoutMs }))
     const row = rowOf(status)
-    const { state, result, reason } = row
-    if (output === "json") printLines(io, [jsonText(row, 2)])
+    const { state, result } = row
+    if (output === "json") printLines(io, [jsonText({ ...row, last: status.last ? rowOf(status.last) : null }, 2)])
     else if (!wait) printLines(io, [state])
     else if (row.resultEncoding === "base64" && !io.stdout.isTTY) io.stdout.write(status.result!)
     else if (result !== null) printLines(io, [row.resultEncoding === "base64" ? `base64:${result}` : result])
-    else if (reason === null)
-      say(state === "done" ? "the job is done, but its worker has reported no result" : `the job is ${state}`)
-    const ending = state === "done" ? "is done, but its result cannot be stored" : "has failed"
-    if (output === "text" && reason !== null) say(`the job ${ending}: ${reason}`)
+    const saysMore = wait ? result === null : textOf(status) !== `is ${state}`
+    if (output === "text" && saysMore) say(`the job ${textOf(status)}`)
     return ["failed", "cancelled", "unknown"].includes(state) ? exitCodes.failed : exitCodes.ok
   })

@@ -21,14 +21,14 @@ const withResults = (story: (c: ConsoleCaller, client: ClientCore) => Promise<vo
 
 test("a job is found by its key, with its result or its error", () =>
   withResults(async (c, client) => {
-    const jobs = [{ key: "good" }, { key: "bad" }, { key: "late", delay: "1h" }]
+    const jobs = [{ key: "good" }, { key: "bad" }, { key: "late", notBefore: 4e12 }]
     await client.producer().sendAll(jobs.map((job) => ({ topic: "t", value: "", ...job })))
     await c.g.t.passTime(3_000)
     const find = (key: string) => c.call("jobs.find", { group: "q", topic: "t", key })
     assert.deepEqual(await Promise.all(["good", "bad", "late", "other"].map(find)), [
-      { state: "done", result: { form: "json", text: '{"pages":3}' } },
-      { state: "failed", reason: "no good" },
-      { state: "delayed" },
+      { state: "done", attempts: 1, result: { form: "json", text: '{"pages":3}' } },
+      { state: "failed", attempts: 1, reason: "no good" },
+      { state: "delayed", attempts: 0, notBefore: 4e12 },
       { state: "unknown" },
     ])
   }))

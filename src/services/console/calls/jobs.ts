@@ -4,7 +4,8 @@
  */
 import { answerMsMax, readable, withoutResult } from "../../../client/admin/diagnosis/inquirer.js"
 import type { JobCounts } from "../../../client/admin/topic-jobs.js"
-import { statusWithin } from "../../../client/queue/job-status.js"
+import { decodedStatus } from "../../../client/queue/job-status.js"
+import { statusWithin } from "../../../client/queue/status-within.js"
 import { resultsTopicOf } from "../../../core/config/results-topics.js"
 import { describeJobs, listedRetries, listedStates } from "../../../core/protocol/messages/queue-jobs.js"
 import type { UserClients } from "../handler.js"
@@ -114,9 +115,9 @@ export async function findJob(clients: UserClients, input: QueueCalls["jobs.find
   if (clients.hasSecurity && (await readable(clients, [{ topic }])).length === 0) return null
   await clients.lookup.find(input.topic)
   const job = clients.client.job(input)
-  const { state, result, error } = await statusWithin(clients.env.timers, job, { answerMsMax: findingMsMax })
-  if (result === undefined) return { state, ...(error !== undefined && { reason: error }) }
-  const record = { topic, partition: 0, offset: 0n, timestamp: -1, key: null, value: result, headers: [] }
-  const { value } = await new Decoder(clients, { keyFormat: "auto", valueFormat: "auto" }).shown(record, "detail")
-  return { state, result: value && cut(value, resultLengthMax) }
+  return decodedStatus(await statusWithin(clients.env.timers, job, { answerMsMax: findingMsMax }), async (result) => {
+    const record = { topic, partition: 0, offset: 0n, timestamp: -1, key: null, value: result, headers: [] }
+    const { value } = await new Decoder(clients, { keyFormat: "auto", valueFormat: "auto" }).shown(record, "detail")
+    return value && cut(value, resultLengthMax)
+  })
 }

@@ -48,12 +48,15 @@ export interface Jobs {
   readonly next: JobPlace | null
 }
 
+/** See `JobStatus` of the client. */
 export interface KeyedJob {
   readonly state: "delayed" | "ready" | "running" | "done" | "failed" | "cancelled" | "unknown"
+  readonly attempts?: number
+  readonly notBefore?: number
   /** Its start. Absent: the job has none, or its worker has reported none. */
   readonly result?: Content | null
-  /** The last error of a job that has failed. */
   readonly reason?: string
+  readonly last?: KeyedJob
 }
 
 export interface Letter {

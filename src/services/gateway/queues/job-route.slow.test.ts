@@ -86,30 +86,49 @@ for (const [where, renews] of [
   story(`waiters get the exact result or the reason of a job that ${where} holds`, withResults, async (g, client) => {
     await g.t.alter(32, "q", { "share.renew.acknowledge.enable": renews })
     const receipt = await start(g, "a")
-    assert.deepEqual((await job(g, "key=a")).json, { state: "running" })
+    assert.deepEqual((await job(g, "key=a")).json, { state: "running", attempts: 1 })
     const waiter = job(g, "key=a&timeout_ms=20000")
     await g.refused(g.post("/queues/q/acknowledge", { receipts: [receipt], result: 1 }), 400, "result")
     await g.post("/queues/q/acknowledge", `{"result": {"2": 9007199254740993, "1": 1.0}, "receipt": "${receipt}"}`)
-    assert.equal((await waiter).text, '{"state":"done","result":{"2":9007199254740993,"1":1.0}}')
+    assert.equal((await waiter).text, '{"state":"done","attempts":1,"result":{"2":9007199254740993,"1":1.0}}')
     assert.deepEqual(await client.job({ group: "q", topic: "t", key: "a" }).result(), { 1: 1, 2: 9007199254740993n })
     const large = await g.post("/queues/q/acknowledge", { receipt: await start(g, "l"), result: "x".repeat(1_000_000) })
     assert.match(large.text, /"outcome":"accepted","warnings":.*may have 1000000/)
-    assert.match((await job(g, "key=l")).text, /^{"state":"done","reason":"the result has 1000002 bytes/)
+    assert.match((await job(g, "key=l")).text, /^{"state":"done","attempts":1,"reason":"the result has 1000002 bytes/)
     await g.post("/queues/q/acknowledge", { receipts: [await start(g, "b")], result: null })
     await g.post("/queues/q/reject", { receipt: await start(g, "c"), reason: "no good" })
     await g.post("/queues/q/release", { receipt: await start(g, "d", { attempts: 1 }), reason: "busy" })
     assert.deepEqual(await Promise.all([..."bcd"].map(async (key) => (await job(g, `key=${key}`)).json)), [
-      { state: "done" },
-      { state: "failed", reason: "no good" },
-      { state: "failed", reason: "busy" },
+      { state: "done", attempts: 1 },
+      { state: "failed", attempts: 1, reason: "no good" },
+      { state: "failed", attempts: 1, reason: "busy" },
     ])
   })
+
+story(
+  "a delayed job has its time, and the ending of a job from an outbox is only the last one",
+  withResults,
+  async (g, client) => {
+    await g.post("/topics/t/messages", { key: "late", valueText: "", notBefore: 4e12 })
+    assert.deepEqual((await job(g, "key=late")).json, { state: "delayed", attempts: 0, notBefore: 4e12 })
+    void client.queue({ group: "q", topics: ["t"], ...withResults }).run(() => 7)
+    const record = { topic: "t", key: "a", value: "", headers: { "ottla-event-id": "id" } }
+    await client.producer({ transactionalId: "relay" }).transaction((transaction) => transaction.send(record))
+    const { reason, ...others } = (await job(g, "key=a&timeout_ms=20000")).json
+    assert.match(`${reason}`, /an outbox has sent/)
+    assert.deepEqual(others, { state: "unknown", last: { state: "done", attempts: 1, result: 7 } })
+  },
+)
 
 story("a key and a result can be any bytes", withResults, async (g, client) => {
   const results = { encode: (bytes: Buffer) => bytes, decode: (bytes: Buffer) => bytes }
   void client.queue({ group: "q", topics: ["t"], unique: "first", results }).run(({ key }) => key!)
   await g.post("/topics/t/messages", { keyBase64: "/wA=", valueText: "" })
-  assert.deepEqual((await job(g, "key_base64=_wA&timeout_ms=20000")).json, { state: "done", resultBase64: "/wA=" })
+  assert.deepEqual((await job(g, "key_base64=_wA&timeout_ms=20000")).json, {
+    state: "done",
+    attempts: 1,
+    resultBase64: "/wA=",
+  })
 })
 
 story(
@@ -120,7 +139,10 @@ story(
     const first = job(g, "key=a&timeout_ms=3000")
     await g.t.passTime(2_500)
     assert.equal((await job(g, "key=a&timeout_ms=1")).status, 429)
-    assert.deepEqual([(await job(g, "key=b")).json, (await first).json], [{ state: "unknown" }, { state: "ready" }])
+    assert.deepEqual(
+      [(await job(g, "key=b")).json, (await first).json],
+      [{ state: "unknown" }, { state: "ready", attempts: 0 }],
+    )
     const gone = new AbortController()
     const left = g.get("/queues/q/job?topic=t&key=a&timeout_ms=60000", gone)
     await g.t.passTime(100)
@@ -165,6 +187,9 @@ test("a caller needs its own permission to read the results", () =>
     const { status, text } = await job(bob, "key=a&timeout_ms=20000")
     assert.equal(status, 403, text)
     await allow("read topic q.results")
-    assert.deepEqual((await job(bob, "key=a")).json, { state: "unknown" })
+    assert.deepEqual((await job(bob, "key=a")).json, {
+      state: "unknown",
+      reason: "no worker has started a queue of this name",
+    })
     await gateway.close()
   }))

@@ -2,8 +2,8 @@
 import { isUtf8 } from "node:buffer"
 import * as v from "valibot"
 import { problemOf } from "../../../client/http-problems.js"
-import type { JobStatus } from "../../../client/queue/job.js"
-import { statusWithin } from "../../../client/queue/job-status.js"
+import type { StoredStatus } from "../../../client/queue/job-status.js"
+import { statusWithin } from "../../../client/queue/status-within.js"
 import { compactJson } from "../../../core/http/json-text.js"
 import { badField, stopping } from "../../../core/http/problem.js"
 import { integerText, type Route, route, textAnswer } from "../../../core/http/route.js"
@@ -19,17 +19,26 @@ const answerMsMax = 15_000
 
 const described = <S extends v.GenericSchema>(schema: S, text: string) => v.pipe(schema, v.description(text))
 
+const integer = v.pipe(v.number(), v.integer())
+
+const knownJobFields = {
+  state: described(
+    v.picklist(["delayed", "ready", "running", "done", "failed", "cancelled", "unknown"]),
+    "unknown: the queue has no unfinished job and no outcome for the key, or the job may be in an outbox",
+  ),
+  attempts: described(v.optional(integer), "Those that have begun since the job was sent or redriven"),
+  notBefore: described(v.optional(integer), "When a delayed job gets ready, in milliseconds since 1970"),
+  result: described(v.optional(v.unknown()), "Of a job that is done, if its worker has reported JSON"),
+  resultBase64: described(v.optional(v.string()), "Instead of `result`, if the bytes are not JSON"),
+  reason: described(v.optional(v.string()), "Why the job has failed, has no result, or is unknown"),
+}
+
 const jobSchema = v.pipe(
   v.strictObject({
-    state: described(
-      v.picklist(["delayed", "ready", "running", "done", "failed", "cancelled", "unknown"]),
-      "unknown: the queue has no unfinished job and no outcome for the key",
-    ),
-    result: described(v.optional(v.unknown()), "Of a job that is done, if its worker has reported JSON"),
-    resultBase64: described(v.optional(v.string()), "Instead of `result`, if the bytes are not JSON"),
-    reason: described(
-      v.optional(v.string()),
-      "The last error of a failed job, or why a job that is done has no result",
+    ...knownJobFields,
+    last: described(
+      v.optional(v.strictObject(knownJobFields)),
+      "The ending of the key's last job, if an outbox has sent it. The state is unknown then, because a later job may be in that outbox.",
     ),
   }),
   v.title("Job"),
@@ -82,11 +91,14 @@ export const jobRoute = (services: Services): Route =>
     },
   })
 
-function jsonOf({ state, result, error: reason }: JobStatus): string {
-  if (result === undefined) return JSON.stringify({ state, reason })
+/** The result keeps its text, because parsing would round its numbers. */
+function jsonOf({ result, last, ...fields }: StoredStatus): string {
+  const withMember = (name: string, json: string) => `${JSON.stringify(fields).slice(0, -1)},"${name}":${json}}`
+  if (last !== undefined) return withMember("last", jsonOf(last))
+  if (result === undefined) return JSON.stringify(fields)
   const text = result === null ? "null" : isUtf8(result) ? result.toString() : ""
-  if (isJson(text)) return `{"state":"${state}","result":${compactJson(text)}}`
-  return JSON.stringify({ state, resultBase64: result!.toString("base64") })
+  if (isJson(text)) return withMember("result", compactJson(text))
+  return JSON.stringify({ ...fields, resultBase64: result!.toString("base64") })
 }
 
 function inHttpTerms(error: unknown): unknown {

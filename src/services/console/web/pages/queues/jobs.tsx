@@ -83,18 +83,23 @@ const tones: Partial<Record<KeyedJob["state"], Tone>> = { done: "good", failed: 
 
 function Outcome({ job }: { readonly job: KeyedJob | null }) {
   if (job === null) return <Empty title="You may not read the results of this queue" />
-  const { state, result, reason } = job
+  const { state, attempts, notBefore, result, reason } = job.last ?? job
   if (state === "unknown") return <Empty title="The queue has no unfinished job and no outcome for this key" />
-  const none = state === "done" ? "Its worker has reported none." : undefined
+  const none = state === "done" && reason === undefined ? "Its worker has reported none." : undefined
   return (
     <div class="job-outcome">
       <Facts
         facts={{
           State: <Badge tone={tones[state]}>{state}</Badge>,
+          Attempts: attempts?.toString(),
+          Due: notBefore === undefined ? undefined : <Time ms={notBefore} />,
           Result: result === undefined ? none : <ContentLine content={result} />,
           Error: reason === undefined ? undefined : <UserText text={reason} />,
         }}
       />
+      {job.last && (
+        <p class="muted">An outbox has sent this job. A later job of the key may still be in that outbox.</p>
+      )}
     </div>
   )
 }
