@@ -37,6 +37,7 @@ export const queueMutants: readonly Mutant[] = [
   ofOutcomes("all jobs have one priority", "job-order", "priorityOf(job)", "0", withPriorities),
   ofOutcomes("a cancelled job has no outcome", "unique-jobs", "this.onCancelled(offset)", "void 0", withResults),
   ofOutcomes("a waiter does not look for a later job", "job-states", "scan.jobs.unfinishedOf(name)", "[]", withResults),
+  ofOutcomes("a waiter does not look for a redrive", "job-outcomes", "doubted.length === 0", "true", withResults),
   ofOutcomes(
     "a job is finished without waiting for its outcome",
     "share-partition",

@@ -3,7 +3,8 @@
  *
  * One tenant's import never ends, because its jobs call `later`. Before and after the faults, a job of another tenant,
  * and its retry, must start within a bounded number of deliveries. In between, the jobs of a few keys are sent,
- * replaced and cancelled, each with a waiter. `jobs/outcomes.ts` judges what these get.
+ * replaced and cancelled, each with a waiter. `jobs/outcomes.ts` judges what these get. One job fails and is sent
+ * back, after which no waiter may get its failure.
  */
 import { dueLeadMax } from "../../src/broker/share/due-turns.js"
 import { ClientCore } from "../../src/client/core.js"
@@ -11,6 +12,7 @@ import type { ProducerRecord } from "../../src/client/producer-record.js"
 import { JobError } from "../../src/client/queue/job.js"
 import type { JobContext } from "../../src/client/queue/options.js"
 import { attemptsDefault } from "../../src/client/queue/run-setup.js"
+import type { ConsumerRecord } from "../../src/client/record.js"
 import { pause } from "../../src/core/env/waiting.js"
 import type { SimulatedNode } from "../../src/core/sim/node.js"
 import { SeededRandom } from "../../src/core/sim/random.js"
@@ -24,6 +26,8 @@ const [group, topic] = ["workers", "jobs"]
 const [workers, concurrency] = [2, 2]
 /** The handlers of the import need this time, which is far above that of a fetch. */
 const importMs = 150
+/** The key and the value of the job that fails until a redrive has sent it back. */
+const sentBack = "sent-back"
 
 interface OutcomesOptions extends SiteOptions {
   readonly partitions: number
@@ -85,6 +89,7 @@ class OutcomesRun {
     await this.#probe(send, "before")
     await Promise.all([
       this.#request(send),
+      options.results && this.#redrive(client, send),
       options.faults !== "calm" && site.disturb(machines, (each) => this.#start(each)),
     ])
     await site.eventually("waiters get no outcome", async () => this.#waiting.size === 0)
@@ -157,6 +162,22 @@ class OutcomesRun {
     }
   }
 
+  async #redrive(client: ClientCore, send: (record: Omit<ProducerRecord, "topic">) => Promise<unknown>): Promise<void> {
+    const [job, letters] = [client.job({ group, topic, key: sentBack }), client.deadLetters({ group })]
+    await send({ key: sentBack, value: sentBack })
+    await this.#site.eventually("a job does not fail", async () => (await job.state()) === "failed")
+    await this.#site.eventually("a job cannot be sent back", async () => {
+      const own = (await letters.peek({ max: 1000 })).filter(({ record }) => `${record.key}` === sentBack)
+      return Boolean(await letters.redrive({ ids: own.map(({ id }) => id), includeOtherGroups: true }))
+    })
+    await this.#site.eventually("a job of a redrive does not end", async () => {
+      const { state, reason } = await job.status()
+      if (state === "unknown" || reason?.includes(sentBack))
+        throw new ViolationError(`redrive: a job that was sent back is ${state}: ${reason}`)
+      return state === "done" || state === "failed"
+    })
+  }
+
   #wait(after: Sent | undefined): void {
     if (after === undefined || !this.options.results) return
     this.#waiting.add(after)
@@ -189,15 +210,25 @@ class OutcomesRun {
     const retry = { delay: 200, maxDelay: 200, when: (error: unknown) => !(error instanceof RangeError) }
     client
       .queue({ group, topics: [topic], unique, priorities, results })
-      .run(({ value }, context) => this.#handle(machine, `${value}`, context), { concurrency, retry })
+      .run((record, context) => this.#handle(machine, record, context), { concurrency, retry })
       .catch((error: unknown) => (this.#site.failure ??= `${machine.name}: ${error}`))
   }
 
-  async #handle(machine: SimulatedNode, value: string, { later, attempt }: JobContext): Promise<number | undefined> {
+  async #handle(
+    machine: SimulatedNode,
+    record: ConsumerRecord,
+    { later, attempt }: JobContext,
+  ): Promise<number | undefined> {
     const { world } = this
     const { random } = this.#site
     const { timers } = machine.env
+    const value = `${record.value}`
     this.#deliveries++
+    if (value === sentBack) {
+      if (!record.headers.some(({ key }) => key.startsWith("__dlq.")))
+        throw Object.assign(new RangeError(sentBack), { stack: "" })
+      return void (await pause(timers, random.magnitude(1, 2000)))
+    }
     if (value === "probe") return this.#probeStarts.push(this.#deliveries) === 1 ? later(1) : undefined
     if (value === "import") {
       if (this.#isImporting) await pause(timers, importMs)
