@@ -6,7 +6,7 @@ export type JobState = "delayed" | "ready" | "running" | "done" | "failed" | "ca
 
 export interface KnownJobStatus<Result = unknown> {
   readonly state: JobState
-  /** Those that have begun since the job was sent or redriven. Absent for an unknown job, and from release 0.7. */
+  /** Those that have begun since the job was sent or redriven. Absent if the brokers do not know them. */
   readonly attempts?: number
   /** When a delayed job gets ready, in milliseconds since 1970. Absent while it waits for another job of its key. */
   readonly notBefore?: number
