@@ -15,13 +15,12 @@ import { hasEventId } from "./job-origins.js"
 import { type KeptHost, KeptJobs, type KeptRules } from "./kept-jobs.js"
 import type { LoadedPartition } from "./loaded-partition.js"
 import { isFinished } from "./runs.js"
-import type { StateBatch } from "./state-client.js"
+import { UnfinishedOffsets } from "./unfinished-offsets.js"
 import type { UniqueJobs } from "./unique-jobs.js"
 
 /** A read is small after one that has had only a few unfinished records. */
 const reads = { bytes: 512 << 10, smallBytes: 16 << 10, fewRecords: 4 } as const
 const recordsPerStep = 2000
-const batchesPerLookup = 64
 /** Producers may never rest. A fetch that has waited while the scan reached so many ends of the log is served. */
 const missedEndsMax = 20
 
@@ -49,8 +48,6 @@ export class KeyScan implements BudgetHolder {
   #missedEnds = 0
   #bytes: number = reads.bytes
   #failure: string | undefined
-  /** The next waiting batches, in descending order. They are valid for one step. */
-  #waiting: StateBatch[] = []
 
   constructor(
     private readonly loaded: LoadedPartition,
@@ -143,8 +140,7 @@ export class KeyScan implements BudgetHolder {
 
   async #readNext(): Promise<void> {
     const { env, window, writer, endOffset, read } = this.loaded
-    this.#waiting = []
-    this.offset = this.#openFrom(this.offset)
+    this.offset = new UnfinishedOffsets(window).from(this.offset)
     if (this.offset >= endOffset()) return
     const chunk = await read(this.offset, this.#bytes)
     if (!(chunk instanceof Chunk)) {
@@ -165,7 +161,7 @@ export class KeyScan implements BudgetHolder {
   #step(records: ReturnType<Chunk["recordsFrom"]>, last: Offset): void {
     const { env, window, groupId, partition } = this.loaded
     const [wallMs, limit, wasBeyond] = [env.clock.wallMs(), this.#share.limit, this.wantsMore]
-    this.#waiting = []
+    const unfinished = new UnfinishedOffsets(window)
     for (let [left, open] = [recordsPerStep, 0]; left > 0 && this.offset <= last; left--) {
       const { done, value } = records.next()
       const offset = done ? last + 1 : value.offset
@@ -173,9 +169,9 @@ export class KeyScan implements BudgetHolder {
       const first = Math.max(this.offset, window.runs.start)
       if (first < offset) window.skip(first, offset - 1)
       this.offset = done ? offset : offset + 1
-      if (done || this.#openFrom(offset) > offset) continue
+      if (done || unfinished.from(offset) > offset) continue
       if (++open > reads.fewRecords || offset >= window.runs.end) this.#bytes = reads.bytes
-      this.#add(offset, value.record, wallMs, limit)
+      this.#add(offset, value.record, unfinished, wallMs, limit)
     }
     this.#kept.follow()
     window.settle()
@@ -183,25 +179,17 @@ export class KeyScan implements BudgetHolder {
       this.host.budget.warn({ groupId, topic: partition.topic, partition: partition.partition })
   }
 
-  /** Directly after `#openFrom` has returned the offset. */
-  #add(offset: Offset, record: RecordView | undefined, wallMs: number, limit: number): void {
+  /** Directly after `unfinished` has returned the offset. */
+  #add(
+    offset: Offset,
+    record: RecordView | undefined,
+    unfinished: UnfinishedOffsets,
+    wallMs: number,
+    limit: number,
+  ): void {
     const run = this.loaded.window.runs.at(offset)
-    const state = run === undefined || run.state === "unread" ? undefined : isFinished(run) ? this.#waiting.at(-1) : run
+    const state = run === undefined || run.state === "unread" ? undefined : isFinished(run) ? unfinished.batch : run
     this.hasEventIds ||= record !== undefined && hasEventId(record)
     this.#kept.add(offset, record, state, wallMs, limit)
-  }
-
-  /** The first unfinished offset from `from` on. Within a step, `from` only grows. */
-  #openFrom(from: Offset): Offset {
-    const { runs, waiting } = this.loaded.window
-    let offset = Math.max(from, runs.start)
-    for (let run = runs.at(offset); run !== undefined && isFinished(run); run = runs.at(offset)) {
-      while ((this.#waiting.at(-1)?.lastOffset ?? offset) < offset) this.#waiting.pop()
-      if (this.#waiting.length === 0) this.#waiting = waiting.from(offset, batchesPerLookup).reverse()
-      const next = Math.max(offset, this.#waiting.at(-1)?.firstOffset ?? Number.POSITIVE_INFINITY)
-      if (next <= run.last) return next
-      offset = run.last + 1
-    }
-    return offset
   }
 }

@@ -13,7 +13,7 @@ import { firstPlaceOf, jobKeyOf } from "./job-origins.js"
 import { type JobProgress, progressAt } from "./job-progress.js"
 import type { LoadedPartition } from "./loaded-partition.js"
 import { outcomeKey } from "./outcome-contract.js"
-import { isFinished } from "./runs.js"
+import { UnfinishedOffsets } from "./unfinished-offsets.js"
 import { nameOf } from "./unique-jobs.js"
 
 export interface RedrivenJob extends JobProgress {
@@ -186,15 +186,7 @@ export class RedrivenJobs {
     })
   }
 
-  /** The first unfinished offset from `from` on. */
   #openFrom(from: Offset): Offset {
-    const { runs, waiting } = this.loaded.window
-    let offset = Math.max(from, runs.start)
-    for (let run = runs.at(offset); run !== undefined && isFinished(run); run = runs.at(offset)) {
-      const next = Math.max(offset, waiting.from(offset, 1)[0]?.firstOffset ?? Number.POSITIVE_INFINITY)
-      if (next <= run.last) return next
-      offset = run.last + 1
-    }
-    return offset
+    return new UnfinishedOffsets(this.loaded.window).from(from)
   }
 }
