@@ -114,7 +114,7 @@ test(
     await c.page.getByRole("link", { name: "Find a job" }).click()
     await c.page.getByLabel("Key", { exact: true }).fill("first")
     await c.page.getByRole("button", { name: "Find", exact: true }).click()
-    assert.match(await c.page.innerText(".job-outcome"), /done\s+Result\s+\{"pages":3\}/)
+    assert.match(await c.page.innerText(".job-outcome"), /done\s+Attempts\s+1\s+Result\s+\{"pages":3\}/)
     await c.checkAccessibility()
   },
   { onlyOttla: "Apache Kafka has neither priorities nor results" },
