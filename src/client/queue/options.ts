@@ -39,8 +39,8 @@ export interface QueueConfig<T extends ReadTopic = ReadTopic, Result = unknown> 
    */
   readonly unique?: "first" | "last" | false | undefined
   /**
-   * Jobs start by their `priority`, and the tenants of one priority share workers. Default: the group's setting, at first
-   * false.
+   * Jobs start by their `priority`, and the tenants of one priority share workers. Default: the group's setting, at
+   * first false.
    */
   readonly priorities?: boolean | undefined
   /**

@@ -333,3 +333,16 @@ test("a long advance waits for the rows that a relay sends, and not for its furt
   // A jump during a statement would be a time-out, after which the relay takes a new lease.
   assert.deepEqual(await t.column("SELECT epoch::text FROM ottla_relay"), ["1"])
 })
+
+test("a job whose transaction has committed is done, although its result cannot be stored", async () => {
+  await using t = await postgresSite(db)
+  const handler = t.store.once(async (record: ConsumerRecord, tx: Transaction) => {
+    await effect(record, tx)
+    return Number.NaN
+  })
+  void t.client.queue({ ...reader, unique: "first", results: true }).run(handler)
+  await t.broker.produce("a", { key: "k", value: "1" })
+  const result = t.client.job({ group: "g", topic: "a", key: "k" }).result()
+  await assert.rejects(result, { code: "NO_RESULT", reason: /NaN/ })
+  assert.deepEqual([await t.effects(), await t.client.deadLetters({ group: "g" }).count()], [["1"], 0])
+})

@@ -10,8 +10,10 @@ const upTo = (version: number): Codec<string> => ({
   decode: (bytes) => (Number(`${bytes}`.at(-1)) <= version ? `${bytes}` : assert.fail("it has an unknown form")),
 })
 
-async function site(rules: Partial<QueueConfig<string>> = {}) {
-  const t = await queueSite(rules)
+async function site(rules: Partial<QueueConfig<string>> = {}, keysMax?: number) {
+  const t = await queueSite(rules, {
+    settings: keysMax === undefined ? {} : { "ottla.queue.unique.keys.max": keysMax },
+  })
   await t.during(t.queue.close())
   const [done, lines]: [string[], string[]] = [[], []]
   const letters = () => t.during(t.client.deadLetters({ group: "g" }).peek())
@@ -23,8 +25,11 @@ async function site(rules: Partial<QueueConfig<string>> = {}) {
     async worker(version: number) {
       const client = t.broker.client({ logger: { warn: (line) => void lines.push(line) } })
       const value = upTo(version)
-      const counted = { ...value, decode: (bytes: Buffer) => (deliveries++, value.decode(bytes)) }
-      const queue = client.queue({ ...t.config, topics: [topic("jobs", { key: string, value: counted })] })
+      const decode = (bytes: Buffer) => {
+        deliveries++
+        return value.decode(bytes)
+      }
+      const queue = client.queue({ ...t.config, topics: [topic("jobs", { key: string, value: { ...value, decode } })] })
       const handler = ({ value }: { value: string | null }, { attempt }: { attempt: number }): void => {
         done.push(attempt === 1 ? value! : `${value} in attempt ${attempt}`)
       }
@@ -79,26 +84,30 @@ test("the calls of later do not count for the time of an undecodable job", async
   await t.send("2")
   let calls = 0
   const stop = new AbortController()
-  const running = t.client.queue(t.config).run((_, { later }) => (++calls === 100 && stop.abort(), later(1)), stop)
+  const running = t.client.queue(t.config).run((_, { later }) => {
+    if (++calls === 100) stop.abort()
+    later(1)
+  }, stop)
   await t.during(running, "10s")
   await t.worker(1)
   await t.broker.clock.advance("10s")
   assert.equal(await t.dead(), "")
 })
 
-for (const [unique, dead] of [
-  ["first", "a2"],
-  ["last", ""],
+for (const [unique, dead, keysMax] of [
+  ["first", "a2", undefined],
+  ["first", "a2", 0],
+  ["last", "", undefined],
 ] as const)
-  test(`with "${unique}", undecodable jobs keep no later job of their key out, also at a new leader`, async () => {
-    await using t = await site({ unique })
+  test(`with "${unique}", undecodable jobs keep no later job of their key out, also at a new leader (budget: ${keysMax ?? "default"})`, async () => {
+    await using t = await site({ unique }, keysMax)
     await t.worker(1)
     await t.send("a2")
     await t.broker.clock.advance("20s")
     await t.restart()
-    for (const job of ["a3", "a1"]) await t.send(job)
+    for (const job of ["b1", "a3", "c1", "d1", "a1"]) await t.send(job)
     await t.broker.clock.advance("16m")
-    assert.deepEqual([t.done, await t.dead()], [["a1"], dead])
+    assert.deepEqual([t.done, await t.dead()], [["b1", "c1", "d1", "a1"], dead])
   })
 
 test('with "first", a job that only a new worker decodes stays, and a tombstone cancels such a job', async () => {
