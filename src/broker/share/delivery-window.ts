@@ -267,8 +267,7 @@ export class DeliveryWindow {
 
   /** Gives `order` a job that the window has had before the order has noted it. */
   reorder(offset: Offset): void {
-    if (this.runs.at(offset)!.state === "acquired")
-      return this.runs.change(offset, offset, (run) => this.order.acquiring(run))
+    if (this.runs.at(offset)!.state === "acquired") this.runs.change(offset, offset, (run) => this.order.acquiring(run))
     this.#waitIfAvailable(offset)
     const batch = this.waiting.at(offset)
     if (batch === undefined) return

@@ -1,5 +1,6 @@
 /**
- * Chooses the jobs of one fetch in a queue with priorities, so that the tenants of a priority share the workers' places.
+ * Chooses the jobs of one fetch in a queue with priorities, so that the tenants of a priority share the places.
+ * A place is a handler of a worker.
  *
  * The partition whose turn it is decides the priority. Each place then goes to the tenant with the fewest running jobs,
  * in any partition whose best jobs have this priority. The worker passes on what other brokers report of their tenants.

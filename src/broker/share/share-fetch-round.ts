@@ -193,7 +193,7 @@ export class ShareFetchRound implements Waiter {
     const wanted = new Map<FetchTarget, number>()
     let records = this.request.maxRecords
     for (const target of targets) {
-      const unseen = chosen?.get(target)!.length ?? target.shared!.unseen(settings)
+      const unseen = chosen?.get(target)?.length ?? target.shared!.unseen(settings)
       if (unseen === 0) continue
       wanted.set(target, records)
       if (!this.#unreadable.has(target)) records -= unseen

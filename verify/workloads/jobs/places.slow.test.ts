@@ -35,7 +35,7 @@ for (const [name, given] of Object.entries(cases))
     const options = { ...usual, ...given }
     const world = new World("1")
     await world.run(async () => {
-      const site = new JobsSite(world, { brokers: options.brokers, faults: "calm" })
+      const site = new JobsSite(world, { brokers: options.brokers, faults: "calm", budget: "usual", tinyBudgetJobs: 0 })
       await site.cluster.start()
       await checkPlaces(world, site, options)
     })

@@ -56,7 +56,7 @@ export async function checkPlaces(world: World, site: JobsSite, options: PlacesO
   ]
   const send = (tenant: "slow" | "quick") => {
     const length = started[tenant] + backlogPerPlace * places - sent[tenant]
-    const partition = () => options[tenant][sent[tenant]++ % options[tenant].length]
+    const partition = () => options[tenant][sent[tenant]++ % options[tenant].length]!
     return producer.sendAll(Array.from({ length }, () => ({ topic, partition: partition(), value: tenant, tenant })))
   }
   await send("slow")
