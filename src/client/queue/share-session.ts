@@ -48,7 +48,7 @@ export interface SessionHost {
   /** The leaders of partitions may have changed. */
   moved(): void
   /** The member cannot read at the moment. It continues to try. */
-  failed(error: ClientError): void
+  failed(error: unknown): void
 }
 
 type Answer = ResponseOf<typeof shareFetch> | ResponseOf<typeof shareAcknowledge>
