@@ -76,6 +76,7 @@ export interface Waiter {
 const expiryStepMs = 10
 /** The wall clock may be set while a record is delayed. */
 const expiryWaitMsMax = 10_000
+const keptLocksCheckMs = 1_000
 
 /** 0 unless the member is Ottla's worker in a queue. */
 const keepMsOf = ({ keepLocksMs }: ShareSession, { queue, lockMs }: ShareSettings): number =>
@@ -444,7 +445,9 @@ export class SharePartition implements AdvanceListener {
   #expire(): void {
     if (this.#droppedFor !== undefined) return
     this.#timerMs = Number.POSITIVE_INFINITY
-    this.#expireIn(expireLocks(this.window!, this.home.env.clock.monotonicMs()))
+    // Finished jobs may wait for their outcomes to be stored, and would run again. No job is delivered meanwhile.
+    const keepsLocks = this.#loaded!.endings.failure !== undefined
+    this.#expireIn(keepsLocks ? keptLocksCheckMs : expireLocks(this.window!, this.home.env.clock.monotonicMs()))
     this.#windowChanged()
   }
 }

@@ -114,6 +114,7 @@ export class LockedRecord implements Delivery {
       // The codec may wait for the schema registry.
       this.lock.isKept = true
       const report = await results.of(options.result, this.record)
+      this.lock.isKept = false
       if (!this.#isDecided) this.lock.report = report
     }
     return this.#acknowledge(Ack.accept)

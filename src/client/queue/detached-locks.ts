@@ -29,6 +29,8 @@ const actions: Readonly<Record<Ack, readonly [JobAction, JobOutcome]>> = {
 }
 /** Time for an acknowledgement whose lock is about to end. */
 const settleMsMin = 2_000
+/** Time for the report of a run. The broker keeps the lock while it cannot store the outcome. */
+const reportMsMax = 3_600_000
 
 export class DetachedLocks implements LockCarrier {
   readonly locks = new Set<Lock>()
@@ -98,7 +100,8 @@ export class DetachedLocks implements LockCarrier {
       report,
       mayLinger,
     }
-    const withinMs = Math.max(settleMsMin, lock.endMs - cluster.env.clock.monotonicMs())
+    const leastMs = report !== undefined && lock.isKept ? reportMsMax : settleMsMin
+    const withinMs = Math.max(leastMs, lock.endMs - cluster.env.clock.monotonicMs())
     this.#settler ??= new JobSettler(cluster)
     try {
       const { outcome, lockEndMs } = await this.#settler.settle(order, withinMs)

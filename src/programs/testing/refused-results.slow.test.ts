@@ -73,3 +73,20 @@ test("a worker that stops while a codec hangs finishes the job", async () => {
   assert.equal((await t.jobs()).ready, 0)
   assert.match(await t.ending(), /^done 0 NO_RESULT .*has stopped/)
 })
+
+test("a finished job does not run again while the results topic refuses its outcome", async () => {
+  await using t = await site()
+  const mark = (value: string) => {
+    const changes = [{ name: "ottla.queue.results.of", value }]
+    return t.during(t.client.admin().incrementalAlterConfigs([{ type: "topic", name: "g.results", changes }]))
+  }
+  void t.worker.run(t.returning(7))
+  void t.queue.run(t.returning(7))
+  await t.during(t.worker.ready(), "6s")
+  await mark("another")
+  await t.send("a1")
+  await t.broker.clock.advance("5m")
+  await mark("g")
+  await t.broker.clock.advance("10s")
+  assert.deepEqual([await t.ending(), t.calls], ["done 0 7", ["a"]])
+})
