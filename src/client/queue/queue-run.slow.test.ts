@@ -78,18 +78,6 @@ plainStory("attempts must be below the limit of deliveries", async (world) => {
   await assert.rejects(world.queue().run(fails, { retry: { attempts: 5 } }), /attempts: 5 is not below .*limit = 5/)
 })
 
-plainStory("a job that cannot be decoded becomes a dead letter in its first delivery", async (world) => {
-  await world.create()
-  await world.send("a")
-  const typed = topic("q", { key: string, value: { ...string, decode: () => assert.fail("it has a new form") } })
-  void world.client.queue({ group: "q", topics: [typed], from: "earliest" }).run(() => {})
-  await sleep(8000)
-  assert.deepEqual(
-    (await world.deadLetters.peek()).map(({ deliveryCount }) => deliveryCount),
-    [1],
-  )
-})
-
 story("at timeout the signal aborts, the attempt has failed, and a late result changes nothing", async (world) => {
   await world.create()
   await world.send("a")

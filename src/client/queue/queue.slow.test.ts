@@ -15,7 +15,7 @@ async function setAllAside(world: QueueWorld, broker: SimulatedWorld["broker"]):
 
 for (const [name, scenario] of Object.entries(scenarios)) story(name, scenario)
 for (const [name, scenario] of Object.entries(scenarios))
-  if (/redrive|delay|renew/.test(name)) plainStory(name, scenario)
+  if (/redrive|delay|renew|undecodable/.test(name)) plainStory(name, scenario)
 
 story("Ottla's broker ends a waiting fetch for an acknowledgement, and for a member that closes", async (world) => {
   await world.create()
