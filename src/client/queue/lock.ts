@@ -18,7 +18,10 @@ export type Ack = (typeof Ack)[keyof typeof Ack]
 
 export const isOwnAck = (type: Ack): boolean => type === Ack.giveBack || type === Ack.decline
 
-/** In a queue with results: the result of an accepted job, or the error of a rejected one. A text: why it has no result. */
+/**
+ * In a queue with results: the result of an accepted job, or the error of a rejected one. A string says why the result
+ * of an accepted job cannot be stored.
+ */
 export type Report = Uint8Array | null | string
 
 /** Called without an error when the broker has confirmed. */
