@@ -18,11 +18,22 @@ import { largeDelays } from "./large-delays.js"
 /** Of all share partitions of a broker. The oldest chunk is dropped first. */
 export const keptChunkBytesMax = 32 << 20
 
+/** The objects of a small chunk need about so much of the heap. */
+const heapBytesPerChunk = 2048
+const keptChunksMin = 1000
+
 export class ChunkReader {
   readonly #kept = new Map<object, { readonly chunk: Chunk; readonly bytes: number }>()
   #keptBytes = 0
+  readonly #keptMax: number
 
-  constructor(private readonly services: () => Services) {}
+  /** `heapBytes` limits the number of kept chunks. */
+  constructor(
+    private readonly services: () => Services,
+    heapBytes: number = Number.POSITIVE_INFINITY,
+  ) {
+    this.#keptMax = Math.max(keptChunksMin, heapBytes / heapBytesPerChunk)
+  }
 
   kept(owner: object): Chunk | undefined {
     return this.#kept.get(owner)?.chunk
@@ -32,7 +43,7 @@ export class ChunkReader {
   keep(owner: object, chunk: Chunk): void {
     this.forget(owner)
     for (const oldest of this.#kept.keys()) {
-      if (this.#keptBytes + chunk.heldBytes <= keptChunkBytesMax) break
+      if (this.#keptBytes + chunk.heldBytes <= keptChunkBytesMax && this.#kept.size < this.#keptMax) break
       this.forget(oldest)
     }
     this.#kept.set(owner, { chunk, bytes: chunk.heldBytes })

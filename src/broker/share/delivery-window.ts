@@ -476,7 +476,7 @@ export class DeliveryWindow {
   }
 
   #finished(first: Offset, last: Offset): void {
-    forEachIn(this.unchecked, first, last, (offset) => this.unchecked.delete(offset))
+    if (this.unchecked.size > 0) forEachIn(this.unchecked, first, last, (offset) => this.unchecked.delete(offset))
     this.onFinished?.(first, last)
     this.order.finished(first, last)
   }

@@ -11,6 +11,8 @@ export const chosenJobsMin = 4
 /** The offers are sorted when they need so many times the room. */
 const offeredShare = 1.5
 
+export const anyLane = ""
+
 export interface Standing {
   readonly priority: number
   readonly lane: string
@@ -43,7 +45,7 @@ export class GenerationChoice {
     private readonly wallMs: number,
   ) {}
 
-  /** False: better jobs fill the room. */
+  /** False: better jobs fill the room. If the lane is `anyLane`, that holds for all lanes. */
   wants(job: Standing): boolean {
     if (this.#last === undefined) return true
     const before = this.#lanes.get(job.lane)

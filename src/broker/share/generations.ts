@@ -10,7 +10,7 @@ import type { Timer } from "../../core/env/env.js"
 import { priorityOf, tenantOf } from "../../core/protocol/job-headers.js"
 import { AsideReads, type Range, rangesPerLookup } from "./aside-reads.js"
 import { type BudgetShare, bytesPerJob } from "./job-budget.js"
-import { chosenJobsMin, GenerationChoice, type OfferedJob, type Standing } from "./generation-choice.js"
+import { anyLane, chosenJobsMin, GenerationChoice, type OfferedJob, type Standing } from "./generation-choice.js"
 import { laneBytesOf, laneName, orderedJobBytes } from "./job-order.js"
 import type { JobState, KeptJobs } from "./kept-jobs.js"
 import type { LoadedPartition } from "./loaded-partition.js"
@@ -22,7 +22,7 @@ import { countOf, heldMs, isNew } from "./waiting-records.js"
 /** Limits the time for which a choice is sorted. */
 const generationBytesMax = 64 << 20
 /** The shares of the room that jobs give up for a generation. One begins at once when the larger share is free. */
-const freedShare = { delayed: 1 / 2, ready: 1 / 8 } as const
+const freedShare = { delayed: 3 / 4, ready: 1 / 8 } as const
 /** Other holders get no room from the last ready jobs, so that each partition makes progress. */
 const sparedJobs = 16
 const jobsPerStep = 2000
@@ -187,7 +187,7 @@ export class Generations {
     return bytes
   }
 
-  /** Without priorities, new and other due jobs take turns, and a batch that is not wanted needs no read. */
+  /** A batch is not read if none of its jobs can be wanted. Without priorities, new and other due jobs take turns. */
   #offerTo(choice: GenerationChoice, wallMs: number, untilMs: number): Promise<void> {
     const { kept } = this
     const { runs, waiting } = this.loaded.window
@@ -197,8 +197,9 @@ export class Generations {
     let sentMs = 0
     const readyMsOf = ({ notBeforeMs }: StateBatch): number => (notBeforeMs > endedMs.released ? notBeforeMs : sentMs)
     const inLog = (batch: StateBatch): Standing => ({ priority: 0, lane: `${isNew(batch)}`, readyMs: readyMsOf(batch) })
-    const isWanted = (batch: StateBatch): boolean =>
-      batch.firstOffset < end && (kept.order !== undefined || choice.wants(inLog(batch)))
+    const atBest = (batch: StateBatch): Standing =>
+      kept.order ? { priority: kept.order.bestPriority, lane: anyLane, readyMs: readyMsOf(batch) } : inLog(batch)
+    const isWanted = (batch: StateBatch): boolean => batch.firstOffset < end && choice.wants(atBest(batch))
     return this.#reads.read<StateBatch>({
       rangesFrom: (offset) =>
         offset >= end ? [] : waiting.aside(untilMs, offset).filter(isWanted).take(rangesPerLookup).toArray(),

@@ -74,6 +74,8 @@ export const orderedJobBytes = 130
 export const laneBytesOf = (tenant: string): number => 250 + 4 * tenant.length
 
 export class JobOrder {
+  /** Of all jobs so far, also of those that `kept-jobs.ts` has set aside. */
+  bestPriority = Number.POSITIVE_INFINITY
   readonly #jobs = new Map<Offset, Job>()
   readonly #lanes = new Map<string, Lane>()
   readonly #levelsByPriority = new Map<number, Level>()
@@ -100,6 +102,7 @@ export class JobOrder {
   note(offset: Offset, record: RecordView | undefined): void {
     const job = record ?? noHeaders
     const [priority, tenant] = [priorityOf(job), tenantOf(job)]
+    if (priority < this.bestPriority) this.bestPriority = priority
     const newLane = () => new Lane(priority, tenant, tenantIdOf(job))
     const lane = this.#lanes.getOrInsertComputed(laneName(priority, tenant), newLane)
     this.#jobs.set(offset, { offset, lane, rank: 0, heapIndex: -1, previous: undefined, next: undefined })

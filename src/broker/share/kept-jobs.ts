@@ -7,6 +7,7 @@
  */
 import type { Offset } from "../../core/base/ids.js"
 import type { Clock } from "../../core/env/env.js"
+import { priorityOf } from "../../core/protocol/job-headers.js"
 import type { RecordView } from "../../core/protocol/record-batch.js"
 import type { Range } from "./aside-reads.js"
 import { AskedKeys } from "./asked-keys.js"
@@ -110,7 +111,9 @@ export class KeptJobs {
       this.#keep(offset, record, name, state ?? (isDelayed ? dueMs : endedMs.released))
       return
     }
-    if (this.order !== undefined || !this.isCrowded) this.arrivals++
+    const { order } = this
+    if (order !== undefined) order.bestPriority = Math.min(order.bestPriority, record ? priorityOf(record) : 0)
+    if (order !== undefined || !this.isCrowded) this.arrivals++
     if (!mayBeAside && !isDelayed) this.isCrowded = true
     if (isTaken) {
       this.#running.add(offset)

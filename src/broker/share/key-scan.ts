@@ -72,8 +72,7 @@ export class KeyScan implements BudgetHolder {
   }
 
   get obstacle(): string | undefined {
-    const { slowness } = this
-    return this.#failure ?? this.#generations.failure ?? (slowness && `the queue is slower, because ${slowness}`)
+    return this.#failure ?? this.#generations.failure
   }
 
   get asideJobs(): number {

@@ -64,6 +64,8 @@ export interface TopicDeliveries extends DeliveryCounts {
 const outcomes = ["accepted", "released", "rejected", "expired", "exhausted", "deleted"] as const
 /** A partition that is used without a session stays loaded for at least this time. */
 const unusedMs = 60_000
+/** The heap for kept chunks, in addition to the budget of jobs and as a share of it. */
+const chunksShare = 1 / 8
 /** The priorities and the tenants that a count names for one partition. */
 const listedRanksMax = 100
 
@@ -90,7 +92,7 @@ export class SharePartitions {
       budget: this.budget,
       topicIdOf: (topic) => options.services().image().topics.get(topic)?.topicId,
       suitsLimit: (groupId, topic) => suitsLimit(options.services().image(), groupId, topic),
-      chunks: new ChunkReader(options.services),
+      chunks: new ChunkReader(options.services, options.jobBytes * chunksShare),
       firstOffset: (partition, settings) => this.#firstOffset(partition, settings),
     }
   }
@@ -154,7 +156,9 @@ export class SharePartitions {
       const scanned = keeper.catchUp()
       if (scanned !== undefined) await within(timers, Math.max(0, deadlineMs - clock.monotonicMs()), scanned)
       const counts = await census.count(deadlineMs, dead.failure ?? archiving.failure)
-      return { ...counts, ...window.order.readyJobs(listedRanksMax), obstacle: keeper.obstacle ?? counts.obstacle }
+      const slowness = keeper.scan?.slowness
+      const obstacle = keeper.obstacle ?? counts.obstacle ?? (slowness ? `the queue is slower, because ${slowness}` : null)
+      return { ...counts, ...window.order.readyJobs(listedRanksMax), obstacle }
     })
   }
 
