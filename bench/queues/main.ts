@@ -217,7 +217,9 @@ async function budgetText(folder: string): Promise<string> {
     const result = await beyondBudget(server, count)
     await server.kill()
     seconds.push(result.seconds)
-    lines.push(row(text(count), [result.seconds, result.seconds / seconds[0]!, result.residentMb]))
+    lines.push(
+      row(text(count), [result.seconds, result.seconds / seconds[0]!, result.outcomeSeconds, result.residentMb]),
+    )
     process.stderr.write(`${count} jobs: ${JSON.stringify(result)}\n`)
   }
   expect(
@@ -226,8 +228,8 @@ async function budgetText(folder: string): Promise<string> {
   )
   return `A node has a heap of ${heapMiB} MiB. Its queue has \`unique\`, priorities and results, one partition, and ${jobsPerTenant} jobs for each tenant. A tenth of the jobs is then sent again, and another tenth is cancelled. The time lasts from the first send until a worker has run the whole backlog. Each job is checked, and so are the outcomes of some. Each figure is one run.
 
-| jobs | seconds | ratio | resident memory at the end, MB |
-|---|---|---|---|
+| jobs | seconds | ratio | first questions for outcomes, seconds | resident memory at the end, MB |
+|---|---|---|---|---|
 ${lines.join("\n")}`
 }
 

@@ -19,7 +19,10 @@ const keyOf = (job: number): string => `${job}`.padStart(36, "job-")
 const isSentAgain = (job: number): boolean => job % 10 === 3
 const isCancelled = (job: number): boolean => job % 10 === 7
 
-export async function beyondBudget(server: Server, count: number): Promise<{ seconds: number; residentMb: number }> {
+export async function beyondBudget(
+  server: Server,
+  count: number,
+): Promise<Record<"seconds" | "outcomeSeconds" | "residentMb", number>> {
   await using client = new Client({ bootstrap: `127.0.0.1:${server.port}`, logger: {} })
   const [admin, producer] = [client.admin(), client.producer()]
   succeeded(await admin.createTopics([{ name: topic, partitions: 1 }]))
@@ -64,10 +67,11 @@ export async function beyondBudget(server: Server, count: number): Promise<{ sec
   const asked = Array.from({ length: askedJobs }, (_, at) => Math.floor((at * count) / askedJobs) + (at % 10))
   await Promise.all(
     asked.map(async (job) => {
-      const own = client.job({ group, topic, key: keyOf(job) })
-      if (isCancelled(job)) expectEqual(await own.state(), "cancelled", `the state of job ${job}`)
-      else expectEqual(await own.result(), job, `the result of job ${job}`)
+      const result = client.job({ group, topic, key: keyOf(job) }).result()
+      const outcome = await result.catch(({ code }: { code: string }) => code)
+      expectEqual(outcome, isCancelled(job) ? "JOB_CANCELLED" : job, `the outcome of job ${job}`)
     }),
   )
-  return { seconds, residentMb: (residentBytes(server.pid) ?? Number.NaN) / 1e6 }
+  const outcomeSeconds = (performance.now() - beganMs) / 1000 - seconds
+  return { seconds, outcomeSeconds, residentMb: (residentBytes(server.pid) ?? Number.NaN) / 1e6 }
 }

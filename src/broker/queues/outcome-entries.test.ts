@@ -30,7 +30,9 @@ test("entries that forget are unsure, or give the answers of those that do not, 
         ...{ jobEpoch: isRedriven ? -1 : offset >> 5, redriven: isRedriven ? at : -1 },
       }
       const key = `${random.int(8)}`
-      for (const { entries } of [all, few]) entries.add(key, at, facts)
+      all.entries.add(key, at, facts)
+      if (random.chance(0.05)) few.entries.skip(at, facts)
+      else few.entries.add(key, at, facts)
       few.entries.shrinkTo(random.between(500, 2000))
       const awaited = random.chance(0.5) ? -1 : random.int(at + 1)
       const wanted = { key: `${random.int(9)}`, awaited, logEnd: awaited + 1 + random.int(10) }

@@ -26,8 +26,11 @@ interface Source {
 }
 
 const entryBytes = 110
+const keyBytes = 70
+/** An entry needs at least so much. */
+export const outcomeBytesMin: number = keyBytes + entryBytes
 const bytesOf = (key: string, entry: Entry | undefined): number =>
-  entry === undefined ? 0 : 70 + key.length + (entry.ranBefore === undefined ? 1 : 2) * entryBytes
+  entry === undefined ? 0 : keyBytes + key.length + (entry.ranBefore === undefined ? 1 : 2) * entryBytes
 
 function isEarlier(a: Entry, b: Entry): boolean {
   if (a.source !== b.source) return false
@@ -105,14 +108,24 @@ export class OutcomeEntries {
     return Math.min(lowest, entry.offset) > entry.missingUpTo ? entryFor(entry, wanted) : "unsure"
   }
 
+  /** In place of `add`, for a record that would be forgotten soon. It may replace any entry. */
+  skip(at: Offset, facts: OutcomeFacts): void {
+    if (this.#entries.size > 0) this.shrinkTo(0)
+    this.#noteForgotten(this.entryOf(at, facts))
+  }
+
+  #noteForgotten({ at, source: name, offset, jobEpoch }: Entry): void {
+    const source = this.#sources.get(name)!
+    source.offset = Math.max(source.offset, offset)
+    source.jobEpoch = Math.max(source.jobEpoch, jobEpoch)
+    this.forgottenEnd = Math.max(this.forgottenEnd, at + 1)
+  }
+
   /** Forgets the oldest outcomes. */
   shrinkTo(bytes: number): void {
     for (const [key, entry] of this.#entries) {
       if (this.share.bytes <= bytes) return
-      const source = this.#sources.get(entry.source)!
-      source.offset = Math.max(source.offset, entry.offset)
-      source.jobEpoch = Math.max(source.jobEpoch, entry.jobEpoch)
-      this.forgottenEnd = Math.max(this.forgottenEnd, entry.at + 1)
+      this.#noteForgotten(entry)
       this.#entries.delete(key)
       this.share.add(-bytesOf(key, entry))
     }

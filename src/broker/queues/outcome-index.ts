@@ -14,7 +14,7 @@ import { Chunk } from "../share/chunk.js"
 import type { ChunkReader } from "../share/chunk-reader.js"
 import type { BudgetHolder, BudgetShare, JobBudget } from "../share/job-budget.js"
 import type { FoundOutcome, WantedOutcome } from "../share/outcome-contract.js"
-import { type Entry, entryFor, merged, OutcomeEntries } from "./outcome-entries.js"
+import { type Entry, entryFor, merged, OutcomeEntries, outcomeBytesMin } from "./outcome-entries.js"
 import { detailsOf, factsOf } from "./outcome-records.js"
 
 export interface IndexHost {
@@ -123,10 +123,12 @@ export class OutcomeIndex implements BudgetHolder {
 
   async #read(): Promise<void> {
     const end = this.partition.highWatermark
+    const keptFrom = end - this.#share.limit / outcomeBytesMin
     // The caller stores the promise first.
     await undefined
     await this.#visit(this.#offset, () => end, {
-      record: (offset, record) => (record === undefined ? this.#restartAt(offset + 1) : this.#add(record)),
+      record: (offset, record) =>
+        record === undefined ? this.#restartAt(offset + 1) : this.#add(record, offset >= keptFrom),
       passed: (offset) => {
         this.#offset = offset
         if (this.#share.bytes > this.#share.limit) this.shrink()
@@ -191,12 +193,13 @@ export class OutcomeIndex implements BudgetHolder {
     if (offset > this.#offset) this.#entries = new OutcomeEntries(this.#share)
   }
 
-  #add(record: RecordView): void {
+  #add(record: RecordView, isKept: boolean): void {
     const facts = factsOf(record)
     if (facts === undefined || record.key === null) return
     const key = record.key.toString("latin1")
     const asked = this.#asked.found(key)
     if (asked !== undefined) asked.entry = merged(asked.entry, this.#entries.entryOf(record.offset, facts))
-    this.#entries.add(key, record.offset, facts)
+    if (isKept) this.#entries.add(key, record.offset, facts)
+    else this.#entries.skip(record.offset, facts)
   }
 }

@@ -157,7 +157,8 @@ export class SharePartitions {
       if (scanned !== undefined) await within(timers, Math.max(0, deadlineMs - clock.monotonicMs()), scanned)
       const counts = await census.count(deadlineMs, dead.failure ?? archiving.failure)
       const slowness = keeper.scan?.slowness
-      const obstacle = keeper.obstacle ?? counts.obstacle ?? (slowness ? `the queue is slower, because ${slowness}` : null)
+      const obstacle =
+        keeper.obstacle ?? counts.obstacle ?? (slowness ? `the queue is slower, because ${slowness}` : null)
       return { ...counts, ...window.order.readyJobs(listedRanksMax), obstacle }
     })
   }
