@@ -29,12 +29,12 @@ export async function beyondBudget(
   const queue = client.queue({ group, topics: [topic], unique: "last", priorities: true, results: true })
   await queue.ready()
   const beganMs = performance.now()
-  const send = async (isSent: (job: number) => boolean, valueOf: (job: number) => string | null): Promise<void> => {
+  const send = async (isSent: (job: number) => boolean, contentOf: (job: number) => string | null): Promise<void> => {
     for (let from = 0; from < count; from += sentAtOnce) {
       const jobs = Array.from({ length: Math.min(sentAtOnce, count - from) }, (_, at) => from + at).filter(isSent)
       const tenantOf = (job: number): string => `tenant-${job % (count / jobsPerTenant)}`
       await producer.sendAll(
-        jobs.map((job) => ({ topic, key: keyOf(job), value: valueOf(job), tenant: tenantOf(job) })),
+        jobs.map((job) => ({ topic, key: keyOf(job), value: contentOf(job), tenant: tenantOf(job) })),
       )
     }
   }

@@ -74,7 +74,7 @@ export class Generations {
     const choiceInMs = this.#choiceInMs()
     const askedInMs = asked.hasWanted ? this.#restMs(this.#last, rests.asked) : Infinity
     const inMs = Math.min(choiceInMs, askedInMs, waitMsMax)
-    if (inMs <= 0) return this.#start(() => this.#generation(choiceInMs <= 0))
+    if (inMs <= 0) return void this.#start(() => this.#generation(choiceInMs <= 0))
     if (env.clock.monotonicMs() + inMs >= this.#timerMs - 1) return
     this.#timerMs = env.clock.monotonicMs() + inMs
     this.#timer?.cancel()

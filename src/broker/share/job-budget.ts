@@ -157,8 +157,8 @@ export class JobBudget {
       if (share.bytes > this.partOf(share) && share.bytes > share.target()) share.holder.shrink()
   }
 
-  #shares(): IteratorObject<BudgetShare> {
-    return this.#queues.values().flatMap((shares) => shares)
+  *#shares(): Generator<BudgetShare> {
+    for (const shares of this.#queues.values()) yield* shares
   }
 }
 

@@ -120,7 +120,7 @@ export class KeptJobs {
       this.#runningByKey.set(name!, offset)
     }
     this.#noteAside(name)
-    if (state !== undefined) return window.setAside(offset)
+    if (state !== undefined) return void window.setAside(offset)
     const isUndecided = name !== undefined && !isTombstone && this.jobs!.stays === "first" && !this.#isRunning(name)
     window.enqueueAside(
       offset,
