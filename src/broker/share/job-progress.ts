@@ -10,6 +10,8 @@ export interface JobProgress {
   readonly attempts: number
   /** The wall time until which it is delayed. 0: it is not delayed, or waits for another job of its key. */
   readonly notBeforeMs: number
+  /** It waits for a worker that can decode it. */
+  readonly isDeclined?: boolean
 }
 
 /** Undefined: the job is finished. A record that no fetch or scan has read counts as ready. */
@@ -24,6 +26,7 @@ export function progressAt({ runs, waiting }: DeliveryWindow, offset: Offset, wa
   const batch = waiting.at(offset)
   if (batch === undefined) return undefined
   const attempts = attemptsOf(batch)
-  if (batch.notBeforeMs <= wallMs) return { state: "ready", attempts, notBeforeMs: 0 }
-  return { state: "delayed", attempts, notBeforeMs: batch.notBeforeMs === heldMs ? 0 : batch.notBeforeMs }
+  const isDeclined = attempts === 0 && (batch.declines ?? 0) > 0
+  if (batch.notBeforeMs <= wallMs) return { state: "ready", attempts, notBeforeMs: 0, isDeclined }
+  return { state: "delayed", attempts, notBeforeMs: batch.notBeforeMs === heldMs ? 0 : batch.notBeforeMs, isDeclined }
 }

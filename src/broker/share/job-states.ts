@@ -32,6 +32,7 @@ export interface JobAnswer {
   readonly attempts?: number
   readonly notBeforeMs?: number
   readonly isFromOutbox?: boolean
+  readonly isDeclined?: boolean
 }
 
 export interface JobAnswers {
@@ -68,7 +69,9 @@ export async function findJobs(
     const [oldest] = scan.jobs.unfinishedOf(name)
     const isRead = scan.offset >= (firstEnd < 0 ? logEnd : Math.min(firstEnd, logEnd))
     const at = jobs.length
-    if (oldest !== undefined) jobs.push(unfinishedAnswer(loaded, oldest, isRead ? scan.jobs.newestOf(name) : -1))
+    // An unread record may cancel the job. Those behind an open transaction do not count yet.
+    if (oldest !== undefined && (isRead || scan.offset >= loaded.endOffset()))
+      jobs.push(unfinishedAnswer(loaded, oldest, isRead ? scan.jobs.newestOf(name) : -1))
     else jobs.push(answerOf("again"))
     if (!isRead || (oldest !== undefined && (awaited < 0 || oldest <= awaited))) continue
     const isUnfinished = oldest !== undefined

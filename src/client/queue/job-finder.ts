@@ -33,6 +33,7 @@ export interface FoundJob {
   readonly attempts?: number
   readonly notBeforeMs?: number
   readonly isFromOutbox?: boolean
+  readonly isDeclined?: boolean
   /** What holds up the answer or the job. */
   readonly obstacle: string | null
   /** For the next question of this waiter. */

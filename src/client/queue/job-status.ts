@@ -1,4 +1,5 @@
 /** Declares the status of a job, and builds it from the answer of the brokers. All ways to ask for a job use it. */
+import { CodecError } from "../errors.js"
 import type { FoundJob } from "./job-finder.js"
 
 /** `unknown`: the queue has no unfinished job and no outcome for the key, or the job may be in an outbox. */
@@ -12,7 +13,7 @@ export interface KnownJobStatus<Result = unknown> {
   readonly notBefore?: number
   /** What the handler has returned, and null for undefined. Absent unless the job is done and has a result. */
   readonly result?: Result
-  /** Why the job has failed, has no result, waits in an outbox, or is unknown. */
+  /** Why the job has failed, has no result, waits in an outbox or for another worker, or is unknown. */
   readonly reason?: string
 }
 
@@ -27,13 +28,13 @@ export interface JobStatus<Result = unknown> extends KnownJobStatus<Result> {
 /** Its result is not decoded. */
 export type StoredStatus = JobStatus<Buffer | null>
 
-function knownStatusOf({ state, value, obstacle, attempts = -1, notBeforeMs = 0 }: FoundJob): StoredStatus {
+function knownStatusOf({ state, value, obstacle, attempts = -1, notBeforeMs = 0, isDeclined }: FoundJob): StoredStatus {
   const counted = { ...(attempts >= 0 && { attempts }), ...(notBeforeMs > 0 && { notBefore: notBeforeMs }) }
   if (state === "done") return { state, ...counted, result: value }
   if (state === "failed") return { state, ...counted, reason: value?.toString() ?? "" }
   if (state === "unreported") return { state: "done", ...counted, ...(value !== null && { reason: value.toString() }) }
   if (state === "unknown") return { state, ...(obstacle !== null && { reason: obstacle }) }
-  return { state: state as JobState, ...counted }
+  return { state: state as JobState, ...counted, ...(isDeclined && { reason: "a worker could not decode it" }) }
 }
 
 /** For a final answer. `gap`: see `OutboxCheck`. */
@@ -51,14 +52,15 @@ export function unsentStatus(notBefore: number, wallMs: number): StoredStatus {
     : { state: "ready", attempts: 0, reason }
 }
 
-/** Errors: those of `decode`. */
+/** A result that `decode` refuses with a CodecError becomes the reason. Errors: the others of `decode`. */
 export async function decodedStatus<Result>(
   { result, last, ...others }: StoredStatus,
   decode: (bytes: Buffer | null) => Promise<Result>,
 ): Promise<JobStatus<Result>> {
+  const asReason = (error: unknown) => (error instanceof CodecError ? { reason: error.message } : Promise.reject(error))
   return {
     ...others,
-    ...(result !== undefined && { result: await decode(result) }),
+    ...(result !== undefined && (await decode(result).then((value) => ({ result: value }), asReason))),
     ...(last !== undefined && { last: await decodedStatus(last, decode) }),
   }
 }

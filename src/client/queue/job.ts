@@ -72,7 +72,7 @@ export class Job<Result = unknown> {
 
   /**
    * Returns the state, the attempts, the next time, and the result or the reason of the key's job, also if it has
-   * failed. Errors: BrokerError if the queue has no `results` or a permission is missing; CodecError;
+   * failed. Errors: BrokerError if the queue has no `results` or a permission is missing;
    * TimeoutError; ClientError with the code `KEYS_EXCEEDED`; the signal's reason.
    */
   async status(options: Abortable = {}): Promise<JobStatus<Result>> {
@@ -86,7 +86,8 @@ export class Job<Result = unknown> {
 
   /**
    * Waits until the job has ended, and returns what its handler has returned; null for undefined. It waits a minute for
-   * a job that the brokers do not know yet, and then as long as the job needs. Errors: JobError; those of `status`.
+   * a job that the brokers do not know yet, and then as long as the job needs. Errors: JobError; CodecError; those of
+   * `status`.
    */
   async result(options: Abortable = {}): Promise<Result> {
     const { state, result, reason } = this.#checked(await this.storedOutcome(options))

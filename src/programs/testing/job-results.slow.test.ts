@@ -1,7 +1,9 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
-import { type JobError, type QueueConfig, string } from "../../client/index.js"
+import { ChunkReader } from "../../broker/share/chunk-reader.js"
+import { type JobError, type QueueConfig, string, topic } from "../../client/index.js"
 import { cutOff } from "../../client/queue/fixtures/story.js"
+import { pause } from "../../core/env/waiting.js"
 import { queueSite } from "./fixtures/queue-site.js"
 import type { BrokerOptions } from "./index.js"
 
@@ -91,6 +93,43 @@ test("results go through the codec of the queue, and long keys and other topics 
   await t.during(t.client.producer().sendAll(jobs.map((job) => ({ ...job, value: "" }))))
   const results = jobs.map((job) => t.client.job({ group: "g", ...job, results: string }).result())
   assert.deepEqual(await t.during(Promise.all(results)), ["jobs 1", "jobs 2", "wide 1", "wide 2"])
+})
+
+test("the status of a job whose result the codec cannot decode is done, with the reason", async () => {
+  await using t = await site()
+  await t.send("a1")
+  await t.finish()
+  const results = { ...string, decode: () => assert.fail("it has an earlier form") }
+  const { reason, ...status } = await t.during(t.client.job({ group: "g", topic: "jobs", key: "a", results }).status())
+  assert.deepEqual(status, { state: "done", attempts: 1 })
+  assert.match(reason!, /cannot be decoded.*earlier form/)
+})
+
+test("the state of a job follows a tombstone that the leader has not read yet", async ({ mock }) => {
+  await using t = await site()
+  await t.during(t.queue.close())
+  await t.send("a1")
+  const others = Array.from({ length: 3000 }, (_, at) => ({ topic: "jobs", key: `${at}`, value: "x".repeat(500) }))
+  await t.during(t.client.producer({ compression: "none" }).sendAll(others))
+  await t.send("a-")
+  const { read } = ChunkReader.prototype
+  mock.method(ChunkReader.prototype, "read", async function (...args: Parameters<typeof read>) {
+    await pause(t.client.cluster.env.timers, 150)
+    return read.apply(this, args)
+  })
+  assert.equal(await t.during(t.job("a").state(), "10s"), "cancelled")
+})
+
+test("the status of a job that a worker cannot decode says so", async () => {
+  await using t = await site()
+  await t.during(t.queue.close())
+  const value = { ...string, decode: () => assert.fail("it has a later form") }
+  void t.client.queue({ ...t.config, topics: [topic("jobs", { key: string, value })] }).run(() => {})
+  await t.send("a1")
+  await t.broker.clock.advance("5m")
+  const { state, attempts, reason } = await t.during(t.job("a").status())
+  assert.deepEqual([state, attempts], ["delayed", 0])
+  assert.match(reason!, /could not decode/)
 })
 
 test("a job that kills its workers has failed", async () => {

@@ -171,6 +171,8 @@ export const findJobs = api({
         notBeforeMs: int64({ taggedVersions: "0+", tag: 1, default: 0 }),
         // for a job that has ended
         isFromOutbox: bool({ taggedVersions: "0+", tag: 2, default: false }),
+        // it waits for a worker that can decode it
+        isDeclined: bool({ taggedVersions: "0+", tag: 3, default: false }),
       }),
     }),
   },

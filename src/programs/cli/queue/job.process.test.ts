@@ -51,6 +51,7 @@ test("the whole output of a program is its result as a text, and other endings h
   const job = "ottla queue job r -t scripts --key"
   assert.equal(await ends(`${job} good && ${job} good --wait`, 0), 'done\n"12\\n"\n')
   assert.equal(await ends(`${job} bad --wait`, 1, /has failed \(1 attempt\): .*exit code 3: broken/), "")
+  assert.equal(await ends(`${job} large --wait`, 1, /is done .*cannot be stored/), "")
   const unknown = JSON.parse(await ends(`${job} other -o json`, 1))
   assert.deepEqual([Object.keys(unknown), unknown.state], [jsonKeys["queue job"], "unknown"])
   await ends("ottla queue job typo -t scripts -k a --wait", 3, /there is no queue typo/)

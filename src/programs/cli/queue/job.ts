@@ -69,5 +69,6 @@ export const job = (io: Io, { topic, key, wait, output, ...flags }: JobFlags, gr
     else if (result !== null) printLines(io, [row.resultEncoding === "base64" ? `base64:${result}` : result])
     const saysMore = wait ? result === null : textOf(status) !== `is ${state}`
     if (output === "text" && saysMore) say(`the job ${textOf(status)}`)
-    return ["failed", "cancelled", "unknown"].includes(state) ? exitCodes.failed : exitCodes.ok
+    const lacksResult = wait && result === null && row.reason !== null
+    return lacksResult || ["failed", "cancelled", "unknown"].includes(state) ? exitCodes.failed : exitCodes.ok
   })
