@@ -2,7 +2,7 @@
  * Chooses the jobs of the next generation among those that it is offered in the order of the log, in a bounded memory.
  *
  * Ready jobs come first: the lowest priority, its lanes in turns, and in a lane the job that became ready first.
- * Delayed jobs follow by their times.
+ * The jobs that a lane has in memory take its first turns. Delayed jobs follow by their times.
  */
 import type { Offset } from "../../core/base/ids.js"
 
@@ -10,6 +10,8 @@ import type { Offset } from "../../core/base/ids.js"
 export const chosenJobsMin = 4
 /** The offers are sorted when they need so many times the room. */
 const offeredShare = 1.5
+/** More lanes than this mostly wait for their turns, so that they run low together. */
+const cutLanesMax = 1024
 
 export const anyLane = ""
 
@@ -31,6 +33,14 @@ export interface OfferedJob extends Standing {
   turn: number
 }
 
+export interface Chosen {
+  readonly jobs: readonly OfferedJob[]
+  readonly bytes: number
+  readonly hasLeftOutReady: boolean
+  /** The lanes whose ready jobs have not all found room. Empty if they are more than `cutLanesMax`. */
+  readonly cutLanes: readonly string[]
+}
+
 export class GenerationChoice {
   /** The worst chosen job. Undefined: all offers have found room. */
   #last: OfferedJob | undefined
@@ -38,20 +48,21 @@ export class GenerationChoice {
   #bytes = 0
   /** The last chosen job of each lane, as of the last sorting. */
   #lanes = new Map<string, OfferedJob>()
-  #hasLeftOutReady = false
+  readonly #cutLanes = new Set<string>()
 
   constructor(
     private readonly roomBytes: number,
     private readonly wallMs: number,
+    private readonly readyInMemory: (lane: string) => number,
   ) {}
 
   /** False: better jobs fill the room. If the lane is `anyLane`, that holds for all lanes. */
   wants(job: Standing): boolean {
     if (this.#last === undefined) return true
     const before = this.#lanes.get(job.lane)
-    const turn = before !== undefined && before.readyMs <= job.readyMs ? before.turn + 1 : 0
+    const turn = before !== undefined && before.readyMs <= job.readyMs ? before.turn + 1 : this.readyInMemory(job.lane)
     const isWanted = this.#compare(job, turn, this.#last) < 0
-    if (!isWanted && job.readyMs <= this.wallMs) this.#hasLeftOutReady = true
+    if (!isWanted) this.#leaveOut(job)
     return isWanted
   }
 
@@ -61,9 +72,14 @@ export class GenerationChoice {
     if (this.#bytes > this.roomBytes * offeredShare && this.#jobs.length > chosenJobsMin * offeredShare) this.#sort()
   }
 
-  result(): { jobs: readonly OfferedJob[]; bytes: number; hasLeftOutReady: boolean } {
+  result(): Chosen {
     this.#sort()
-    return { jobs: this.#jobs, bytes: this.#bytes, hasLeftOutReady: this.#hasLeftOutReady }
+    const cutLanes = this.#cutLanes.size > cutLanesMax ? [] : [...this.#cutLanes]
+    return { jobs: this.#jobs, bytes: this.#bytes, hasLeftOutReady: this.#cutLanes.size > 0, cutLanes }
+  }
+
+  #leaveOut({ lane, readyMs }: Standing): void {
+    if (readyMs <= this.wallMs && this.#cutLanes.size <= cutLanesMax) this.#cutLanes.add(lane)
   }
 
   #compare(job: Standing, turn: number, other: OfferedJob): number {
@@ -75,7 +91,7 @@ export class GenerationChoice {
     const jobs = this.#jobs.sort((a, b) => a.readyMs - b.readyMs || a.offset - b.offset)
     const turns = new Map<string, number>()
     for (const job of jobs) {
-      job.turn = turns.get(job.lane) ?? 0
+      job.turn = turns.get(job.lane) ?? this.readyInMemory(job.lane)
       turns.set(job.lane, job.turn + 1)
     }
     jobs.sort((a, b) => this.#compare(a, a.turn, b))
@@ -84,9 +100,8 @@ export class GenerationChoice {
     for (const [at, job] of jobs.entries()) {
       const bytes = job.bytes + (job.turn === 0 ? job.laneBytes : 0)
       if (at >= chosenJobsMin && this.#bytes + bytes > this.roomBytes) {
-        this.#hasLeftOutReady ||= job.readyMs <= this.wallMs
         this.#last = jobs[at - 1]
-        jobs.length = at
+        for (const left of jobs.splice(at)) this.#leaveOut(left)
         return
       }
       this.#bytes += bytes

@@ -10,7 +10,14 @@ import type { Timer } from "../../core/env/env.js"
 import { priorityOf, tenantOf } from "../../core/protocol/job-headers.js"
 import { AsideReads, type Range, rangesPerLookup } from "./aside-reads.js"
 import { type BudgetShare, bytesPerJob } from "./job-budget.js"
-import { anyLane, chosenJobsMin, GenerationChoice, type OfferedJob, type Standing } from "./generation-choice.js"
+import {
+  anyLane,
+  type Chosen,
+  chosenJobsMin,
+  GenerationChoice,
+  type OfferedJob,
+  type Standing,
+} from "./generation-choice.js"
 import { laneBytesOf, laneName, orderedJobBytes } from "./job-order.js"
 import type { JobState, KeptJobs } from "./kept-jobs.js"
 import type { LoadedPartition } from "./loaded-partition.js"
@@ -21,8 +28,13 @@ import { countOf, heldMs, isNew } from "./waiting-records.js"
 
 /** Limits the time for which a choice is sorted. */
 const generationBytesMax = 64 << 20
-/** The shares of the room that jobs give up for a generation. One begins at once when the larger share is free. */
-const freedShare = { delayed: 3 / 4, ready: 1 / 8 } as const
+/**
+ * The shares of the room that jobs give up for a generation. One begins at once when the largest share is free.
+ * `forLowLane`: of the ready jobs, if a lane runs low.
+ */
+const freedShare = { delayed: 3 / 4, forLowLane: 1 / 2, ready: 1 / 8 } as const
+/** A lane with more jobs aside is filled before it is empty, because a slow tenant would take its places for long. */
+const lowLaneShare = 1 / 2
 /** Other holders get no room from the last ready jobs, so that each partition makes progress. */
 const sparedJobs = 16
 const jobsPerStep = 2000
@@ -32,6 +44,7 @@ const jobsPerStep = 2000
  */
 const rests = {
   asked: { times: 2, minMs: 0 },
+  lowLane: { times: 4, minMs: 0 },
   changed: { times: 8, minMs: 100 },
   unchanged: { times: 64, minMs: 5000 },
 } as const
@@ -100,6 +113,12 @@ export class Generations {
     return this.kept.arrivals + this.loaded.window.counts.redelivered
   }
 
+  /** A lane that is alone can wait until most of the room is free. */
+  get #hasLowLane(): boolean {
+    const { order } = this.kept
+    return order?.hasLowLane === true && order.hasSeveralLanes
+  }
+
   #restMs({ tookMs, endMs }: { tookMs: number; endMs: number }, rest: { times: number; minMs: number }): number {
     return endMs + Math.max(rest.minMs, tookMs * rest.times) - this.loaded.env.clock.monotonicMs()
   }
@@ -113,6 +132,7 @@ export class Generations {
     if (!window.order.hasReady && !hasNew) return 0
     const hasRoom = this.share.bytes <= Math.min(last.targetBytes, this.share.limit) * (1 - freedShare.delayed)
     if (hasRoom && this.kept.isCrowded) return 0
+    if (this.#hasLowLane) return this.#restMs(last, rests.lowLane)
     return this.#restMs(last, this.#changes !== last.changes || !this.kept.isCrowded ? rests.changed : rests.unchanged)
   }
 
@@ -139,7 +159,7 @@ export class Generations {
     const { delayed, due, others } = await this.#candidates(this.loaded.env.clock.wallMs())
     await this.#setAside(delayed, bytes)
     this.kept.isCrowded ||= this.share.bytes > bytes
-    await this.#setAside(others.concat(due).slice(sparedJobs), bytes)
+    await this.#setAside((await this.#bestFirst(others.concat(due))).slice(sparedJobs), bytes)
     // The newest jobs can be the most urgent ones.
     this.kept.arrivals++
   }
@@ -148,14 +168,16 @@ export class Generations {
     const { clock } = this.loaded.env
     const [startMs, wallMs, changes] = [clock.monotonicMs(), clock.wallMs(), this.#changes]
     const targetBytes = this.share.target()
-    await this.#check(chooses ? await this.#choose(wallMs, targetBytes) : [])
+    const chosen = chooses ? await this.#choose(wallMs, targetBytes) : undefined
+    await this.#check(chosen?.jobs ?? [])
     await this.#inSteps(this.kept.bringBack())
+    if (chooses) this.kept.order?.watch(chosen?.cutLanes ?? [], lowLaneShare)
     this.loaded.window.waiting.renewAsideDueMs()
     this.#last = { tookMs: clock.monotonicMs() - startMs, endMs: clock.monotonicMs() }
     if (chooses) this.#lastChoice = { ...this.#last, wallMs, changes, targetBytes }
   }
 
-  async #choose(wallMs: number, targetBytes: number): Promise<readonly OfferedJob[]> {
+  async #choose(wallMs: number, targetBytes: number): Promise<Chosen | undefined> {
     const { kept, share } = this
     const untilMs = wallMs + Math.max(ahead.minMs, this.#lastChoice.tookMs * ahead.times)
     const neededBytes = this.#dueBytes(untilMs, Math.min(generationBytesMax, targetBytes))
@@ -164,17 +186,19 @@ export class Generations {
       const { delayed, due, others } = await this.#candidates(untilMs)
       await this.#setAside(delayed, leftBytes(freedShare.delayed))
       // In the order of the log, no job that is aside is better than one that was chosen and has not run.
-      await this.#setAside(kept.order === undefined ? due : others.concat(due), leftBytes(freedShare.ready))
+      const ready = kept.order === undefined ? due : others.concat(due)
+      const bytes = leftBytes(this.#hasLowLane ? freedShare.forLowLane : freedShare.ready)
+      if (share.bytes > bytes) await this.#setAside(await this.#bestFirst(ready), bytes)
     }
-    if (share.bytes > targetBytes && this.loaded.window.sizes.available >= chosenJobsMin) return []
+    if (share.bytes > targetBytes && this.loaded.window.sizes.available >= chosenJobsMin) return undefined
     const roomBytes = Math.max(0, Math.min(generationBytesMax, targetBytes - share.bytes))
     this.#reserve(Math.min(roomBytes, neededBytes))
-    const choice = new GenerationChoice(roomBytes, wallMs)
+    const choice = new GenerationChoice(roomBytes, wallMs, (lane) => kept.order?.readyIn(lane) ?? 0)
     await this.#offerTo(choice, wallMs, untilMs)
-    const { jobs, bytes, hasLeftOutReady } = choice.result()
-    kept.isCrowded = hasLeftOutReady
-    this.#reserve(bytes)
-    return jobs
+    const chosen = choice.result()
+    kept.isCrowded = chosen.hasLeftOutReady
+    this.#reserve(chosen.bytes)
+    return chosen
   }
 
   /** An estimate for the jobs that are aside and due at that time, up to `maxBytes`. */
@@ -292,6 +316,12 @@ export class Generations {
     }
     await this.#inSteps(steps())
     return found
+  }
+
+  /** With priorities, the ends of the longest lanes of the worst priority come last. */
+  async #bestFirst(offsets: Offset[]): Promise<Offset[]> {
+    if (this.kept.order !== undefined) await this.#inSteps(this.kept.order.sortByTurns(offsets))
+    return offsets
   }
 
   /** Sets the last ones of these jobs aside, until the share has at most so many bytes. */

@@ -30,6 +30,8 @@ class Lane extends Ring<Job> implements Linked<Lane>, ReadyLane {
   previous: Lane | undefined
   next: Lane | undefined
   unfinished = 0
+  /** See `JobOrder.watch`. */
+  lowSize = -1
 
   constructor(
     readonly priority: number,
@@ -76,6 +78,9 @@ export const laneBytesOf = (tenant: string): number => 250 + 4 * tenant.length
 export class JobOrder {
   /** Of all jobs so far, also of those that `kept-jobs.ts` has set aside. */
   bestPriority = Number.POSITIVE_INFINITY
+  /** See `watch`. */
+  hasLowLane = false
+  #watched: Lane[] = []
   readonly #jobs = new Map<Offset, Job>()
   readonly #lanes = new Map<string, Lane>()
   readonly #levelsByPriority = new Map<number, Level>()
@@ -96,6 +101,38 @@ export class JobOrder {
   /** The number of tenants that take turns now. */
   get turns(): number {
     return this.#levels.first?.size ?? 1
+  }
+
+  get hasSeveralLanes(): boolean {
+    return this.#lanes.size > 1 || this.#watched.length > 1
+  }
+
+  readyIn(lane: string): number {
+    return this.#lanes.get(lane)?.size ?? 0
+  }
+
+  /** Sets `hasLowLane` when one of these lanes has only this share of its present ready jobs left. */
+  watch(lanes: readonly string[], lowShare: number): void {
+    for (const lane of this.#watched) lane.lowSize = -1
+    this.#watched = lanes.flatMap((name) => this.#lanes.get(name) ?? [])
+    for (const lane of this.#watched) lane.lowSize = Math.floor(lane.size * lowShare)
+    this.hasLowLane = false
+  }
+
+  /** Sorts jobs by their priorities, and then by their turns in their lanes. Each step places one job. */
+  *sortByTurns(offsets: Offset[]): Generator<void> {
+    const turns = new Map<Lane, number>()
+    const rounds = new Map<number, Offset[][]>()
+    for (const offset of offsets.splice(0)) {
+      const lane = this.#jobs.get(offset)?.lane
+      if (lane === undefined) continue
+      const [turn, own] = [turns.get(lane) ?? 0, rounds.getOrInsertComputed(lane.priority, () => [])]
+      turns.set(lane, turn + 1)
+      own[turn] ??= []
+      yield void own[turn].push(offset)
+    }
+    for (const priority of Float64Array.from(rounds.keys()).sort())
+      for (const round of rounds.get(priority)!) for (const offset of round) yield void offsets.push(offset)
   }
 
   /** `record` is undefined if it is damaged. */
@@ -220,6 +257,7 @@ export class JobOrder {
     const { lane } = job
     lane.remove(job)
     this.#readyCount--
+    if (lane.size <= lane.lowSize) this.hasLowLane = true
     if (lane.size > 0) return
     const level = this.#levelsByPriority.get(lane.priority)!
     level.remove(lane)

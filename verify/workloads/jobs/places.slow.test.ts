@@ -3,9 +3,9 @@ import { World } from "../../../src/core/sim/world.js"
 import { allPartitions as all, checkPlaces, type PlacesOptions } from "./places.js"
 import { JobsSite } from "./site.js"
 
-const usual = { brokers: 1, workers: 1, concurrency: 8, slow: all, quick: all, quickMs: 40 }
+const usual = { brokers: 1, budgetJobs: 0, workers: 1, concurrency: 8, slow: all, quick: all, quickMs: 40 }
 
-const cases: Record<string, Partial<PlacesOptions & { brokers: number }>> = {
+const cases: Record<string, Partial<PlacesOptions & { brokers: number; budgetJobs: number }>> = {
   "in one partition": { slow: [0], quick: [0] },
   "in six partitions, with three workers": { workers: 3, concurrency: 4 },
   "if each has its own partitions": { slow: [0, 1, 2, 3, 4], quick: [5], workers: 2 },
@@ -28,6 +28,8 @@ const cases: Record<string, Partial<PlacesOptions & { brokers: number }>> = {
     concurrency: 4,
     quickMs: 0,
   },
+  "beyond the budget, in one partition": { budgetJobs: 50, slow: [0], quick: [0], workers: 2, quickMs: 20 },
+  "beyond the budget, in six partitions": { budgetJobs: 50, workers: 2, quickMs: 20 },
 }
 
 for (const [name, given] of Object.entries(cases))
@@ -35,7 +37,9 @@ for (const [name, given] of Object.entries(cases))
     const options = { ...usual, ...given }
     const world = new World("1")
     await world.run(async () => {
-      const site = new JobsSite(world, { brokers: options.brokers, faults: "calm", budget: "usual", tinyBudgetJobs: 0 })
+      const { brokers, budgetJobs } = options
+      const budget = budgetJobs > 0 ? "tiny" : "usual"
+      const site = new JobsSite(world, { brokers, faults: "calm", budget, tinyBudgetJobs: budgetJobs })
       await site.cluster.start()
       await checkPlaces(world, site, options)
     })
