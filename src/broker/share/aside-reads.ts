@@ -27,6 +27,12 @@ export interface Reading<R extends Range> {
   ended?(): void
 }
 
+/** It lasts for several steps, because a batch can be decoded only from its start. */
+interface OpenChunk {
+  readonly chunk: Chunk
+  records: ReturnType<Chunk["recordsFrom"]>
+}
+
 /** Its ranges are valid for one step. */
 class Cursor<R extends Range> {
   /** In descending order. */
@@ -61,16 +67,17 @@ export class AsideReads {
   /** A failed read is repeated until it succeeds. */
   async read<R extends Range>(reading: Reading<R>): Promise<void> {
     const { env, window, writer } = this.loaded
-    let chunk: Chunk | undefined
+    let open: OpenChunk | undefined
     for (let offset = window.runs.start; !this.isStopped;) {
       const cursor = new Cursor(reading)
-      offset = cursor.from(offset)
-      if (offset === Infinity) return reading.ended?.()
-      if (!chunk?.has(offset)) {
-        chunk = await this.#chunkAt(offset)
+      const wanted = cursor.from(offset)
+      if (wanted === Infinity) return reading.ended?.()
+      if (!open?.chunk.has(wanted)) {
+        offset = wanted
+        open = await this.#openAt(offset)
         continue
       }
-      offset = this.#step(chunk, offset, cursor, reading)
+      offset = this.#step(open, offset, cursor, reading)
       reading.stepped?.()
       if (new Cursor(reading).from(offset) === Infinity) return reading.ended?.()
       // A read from memory does not let other requests run.
@@ -78,22 +85,22 @@ export class AsideReads {
     }
   }
 
-  async #chunkAt(offset: Offset): Promise<Chunk | undefined> {
+  async #openAt(offset: Offset): Promise<OpenChunk | undefined> {
     const chunk = await this.loaded.read(offset, readBytes)
     this.failure = chunk instanceof Chunk ? undefined : readFailureOf(offset, chunk)
-    if (chunk instanceof Chunk) return chunk
+    if (chunk instanceof Chunk) return { chunk, records: chunk.recordsFrom(offset) }
     await pauseAfterFailedRead(this.loaded)
     return undefined
   }
 
-  /** Returns the offset below which all ranges are visited. */
-  #step<R extends Range>(chunk: Chunk, first: Offset, cursor: Cursor<R>, reading: Reading<R>): Offset {
-    let [from, wanted] = [first, first]
-    let records = chunk.recordsFrom(first)
+  /** `open` has the records from `first` on. Returns the offset below which all ranges are visited. */
+  #step<R extends Range>(open: OpenChunk, first: Offset, cursor: Cursor<R>, reading: Reading<R>): Offset {
+    const { chunk } = open
+    let [from, wanted] = [first, cursor.from(first)]
     for (let left = recordsPerStep; left > 0 && wanted <= chunk.last; left--) {
       if (wanted - from > decodedGapMax && chunk.indexAt(wanted) > chunk.indexAt(from))
-        records = chunk.recordsFrom(wanted)
-      const { done, value } = records.next()
+        open.records = chunk.recordsFrom(wanted)
+      const { done, value } = open.records.next()
       const offset = done ? chunk.last + 1 : value.offset
       // The log no longer has these jobs.
       for (; wanted < offset; wanted = cursor.from(wanted + 1)) this.loaded.window.drop(wanted)
@@ -102,6 +109,6 @@ export class AsideReads {
       reading.visit(offset, value.record, cursor.range)
       wanted = cursor.from(from)
     }
-    return Math.min(wanted, from)
+    return from
   }
 }

@@ -34,7 +34,9 @@ export interface OfferedJob extends Standing {
 }
 
 export interface Chosen {
-  readonly jobs: readonly OfferedJob[]
+  /** The keys of the unique jobs, and the offsets of the others. */
+  readonly names: Set<string>
+  readonly keyless: ReadonlySet<Offset>
   readonly bytes: number
   readonly hasLeftOutReady: boolean
   /** The lanes whose ready jobs have not all found room. Empty if they are more than `cutLanesMax`. */
@@ -74,8 +76,12 @@ export class GenerationChoice {
 
   result(): Chosen {
     this.#sort()
+    const [names, keyless] = [new Set<string>(), new Set<Offset>()]
+    for (const { name, offset } of this.#jobs)
+      if (name === undefined) keyless.add(offset)
+      else names.add(name)
     const cutLanes = this.#cutLanes.size > cutLanesMax ? [] : [...this.#cutLanes]
-    return { jobs: this.#jobs, bytes: this.#bytes, hasLeftOutReady: this.#cutLanes.size > 0, cutLanes }
+    return { names, keyless, bytes: this.#bytes, hasLeftOutReady: this.#cutLanes.size > 0, cutLanes }
   }
 
   #leaveOut({ lane, readyMs }: Standing): void {

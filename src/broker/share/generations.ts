@@ -10,14 +10,7 @@ import type { Timer } from "../../core/env/env.js"
 import { priorityOf, tenantOf } from "../../core/protocol/job-headers.js"
 import { AsideReads, type Range, rangesPerLookup } from "./aside-reads.js"
 import { type BudgetShare, bytesPerJob } from "./job-budget.js"
-import {
-  anyLane,
-  type Chosen,
-  chosenJobsMin,
-  GenerationChoice,
-  type OfferedJob,
-  type Standing,
-} from "./generation-choice.js"
+import { anyLane, type Chosen, chosenJobsMin, GenerationChoice, type Standing } from "./generation-choice.js"
 import { laneBytesOf, laneName, orderedJobBytes } from "./job-order.js"
 import type { JobState, KeptJobs } from "./kept-jobs.js"
 import type { LoadedPartition } from "./loaded-partition.js"
@@ -169,7 +162,7 @@ export class Generations {
     const [startMs, wallMs, changes] = [clock.monotonicMs(), clock.wallMs(), this.#changes]
     const targetBytes = this.share.target()
     const chosen = chooses ? await this.#choose(wallMs, targetBytes) : undefined
-    await this.#check(chosen?.jobs ?? [])
+    await this.#check(chosen?.names ?? new Set(), chosen?.keyless ?? new Set())
     await this.#inSteps(this.kept.bringBack())
     if (chooses) this.kept.order?.watch(chosen?.cutLanes ?? [], lowLaneShare)
     this.loaded.window.waiting.renewAsideDueMs()
@@ -252,13 +245,8 @@ export class Generations {
     })
   }
 
-  #check(chosen: readonly OfferedJob[]): Promise<void> {
+  #check(names: Set<string>, keyless: ReadonlySet<Offset>): Promise<void> {
     const { kept, share } = this
-    const names = new Set<string>()
-    const keyless = new Set<Offset>()
-    for (const { name, offset } of chosen)
-      if (name === undefined) keyless.add(offset)
-      else names.add(name)
     kept.beginCheck(names)
     const isComplete = names.size > 0
     const sorted = Float64Array.from(isComplete ? [] : keyless).sort()

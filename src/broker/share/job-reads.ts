@@ -38,11 +38,14 @@ export class JobReads {
   async read(offsets: readonly Offset[], turns: number): Promise<ErrorCode | undefined> {
     const bytes = Math.floor(Math.min(pieceBytes.max, Math.max(pieceBytes.min, roundBytesMax / turns)))
     let leftBytes = roundBytesMax
+    // A large batch has many pieces, and is read and checked once for all of them.
+    let last: Chunk | undefined
     for (const offset of offsets) {
       if (leftBytes <= 0) break
       if (this.has(offset)) continue
-      const chunk = await this.loaded.read(offset, bytes)
+      const chunk: Chunk | ErrorCode = last?.has(offset) ? last : await this.loaded.read(offset, bytes)
       if (!(chunk instanceof Chunk)) return offset === offsets[0] ? chunk : undefined
+      last = chunk
       leftBytes -= this.#keep(offset, chunk, bytes)
     }
     return undefined

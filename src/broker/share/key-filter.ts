@@ -24,7 +24,8 @@ export class KeyFilter {
   /** False: one of the key's bits is not set. */
   #visit(name: string, sets: boolean): boolean {
     const bytes = this.#bytes
-    let [place, step] = [0x811c9dc5, 0x9e3779b9]
+    let place = 0x811c9dc5 | 0
+    let step = 0x9e3779b9 | 0
     for (let at = 0; at < name.length; at++) {
       place = Math.imul(place ^ name.charCodeAt(at), 0x01000193)
       step = Math.imul(step ^ (step >>> 15) ^ name.charCodeAt(at), 0x85ebca6b)
@@ -32,7 +33,8 @@ export class KeyFilter {
     place ^= place >>> 16
     step = (step ^ (step >>> 13)) | 1
     for (let left = bitsPerKey; left > 0; left--, place = (place + step) | 0) {
-      const [at, bit] = [(place >>> 3) & (bytes.length - 1), 1 << (place & 7)]
+      const at = (place >>> 3) & (bytes.length - 1)
+      const bit = 1 << (place & 7)
       if (sets) bytes[at]! |= bit
       else if ((bytes[at]! & bit) === 0) return false
     }

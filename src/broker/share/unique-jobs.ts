@@ -46,7 +46,7 @@ export const isAppendedAgain = ({ headers }: RecordView): boolean =>
 /** Its characters are bytes. */
 export function nameOf(key: Uint8Array): string {
   if (key.length > plainKeyBytesMax) return `sha256:${hash("sha256", key)}`
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1")
+  return (Buffer.isBuffer(key) ? key : Buffer.from(key)).toString("latin1")
 }
 
 export class UniqueJobs {
