@@ -35,6 +35,8 @@ const MiB = sizeUnits.mib!
 
 /** For code, the young generation and garbage. */
 const fixedBytesPerNode = 128 * MiB
+/** V8 does only full collections while the heap has no room for all of its young generation. */
+const youngHeapBytes = 48 * MiB
 const dividedBytesMin = 32 * MiB
 /** For event loops, listeners, locks, journals and HTTP probes. */
 const fixedDescriptors = 96
@@ -104,7 +106,7 @@ export function budgetSizes(
     backlogBytes: least(32 * MiB, memory / 32),
     cleanerBytes: least(128 * MiB, memory / 8),
     idempotencyKeyBytes: positive("ottla.idempotency.keys.bytes.max") ?? least(1024 * MiB, heapBytes / 4, memory / 8),
-    jobBytes: least(heapBytes / 4, memory / 4),
+    jobBytes: least(Math.max(heapBytes / 8, (heapBytes - youngHeapBytes) / 4), memory / 4),
     producerEntries:
       positive("ottla.producer.entries.max") ?? least(Math.min(heapBytes, memory / 2) / heapBytesPerProducerEntry),
   }
