@@ -106,7 +106,7 @@ export function budgetSizes(
     backlogBytes: least(32 * MiB, memory / 32),
     cleanerBytes: least(128 * MiB, memory / 8),
     idempotencyKeyBytes: positive("ottla.idempotency.keys.bytes.max") ?? least(1024 * MiB, heapBytes / 4, memory / 8),
-    jobBytes: least(Math.max(heapBytes / 8, (heapBytes - youngHeapBytes) / 4), memory / 4),
+    jobBytes: least(Math.max(heapBytes / 8, (heapBytes - youngHeapBytes) / 4), memory / 8),
     producerEntries:
       positive("ottla.producer.entries.max") ?? least(Math.min(heapBytes, memory / 2) / heapBytesPerProducerEntry),
   }

@@ -113,7 +113,7 @@ test("the state of a job follows a tombstone that the leader has not read yet", 
   await t.during(t.client.producer({ compression: "none" }).sendAll(others))
   await t.send("a-")
   const { read } = ChunkReader.prototype
-  mock.method(ChunkReader.prototype, "read", async function (...args: Parameters<typeof read>) {
+  mock.method(ChunkReader.prototype, "read", async function (this: ChunkReader, ...args: Parameters<typeof read>) {
     await pause(t.client.cluster.env.timers, 150)
     return read.apply(this, args)
   })
