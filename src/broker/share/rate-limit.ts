@@ -18,9 +18,15 @@ function divided({ jobs, perMs }: Rate): Rate {
   return { jobs: share, perMs: ms + Math.min(margin.msMax, margin.share * ms) }
 }
 
+/** The jobs of the responses of one millisecond that still count. */
+export interface Starts {
+  readonly atMs: number
+  count: number
+}
+
 export class RateLimit {
   /** Oldest first. */
-  readonly #handedOut: { readonly atMs: number; count: number }[] = []
+  readonly #handedOut: Starts[] = []
   /** With those whose response is not sent yet. */
   #count = 0
 
@@ -37,7 +43,7 @@ export class RateLimit {
     const { jobs, perMs } = divided(rate)
     const sinceMs = nowMs - perMs
     if (this.unknownUntilMs > sinceMs) return { room: 0, waitMs: this.unknownUntilMs - sinceMs }
-    while ((this.#handedOut[0]?.atMs ?? nowMs) <= sinceMs) this.#count -= this.#handedOut.shift()!.count
+    while ((this.#handedOut[0]?.atMs ?? nowMs) <= sinceMs) this.giveBack(this.#handedOut.shift()!, Infinity)
     return { room: jobs - this.#count, waitMs: (this.#handedOut[0]?.atMs ?? nowMs) - sinceMs }
   }
 
@@ -46,9 +52,17 @@ export class RateLimit {
   }
 
   /** The span of these jobs begins with their response, because slow writes would bring responses closer together. */
-  sent(count: number, nowMs: number): void {
+  sent(count: number, nowMs: number): Starts {
     const [last, atMs] = [this.#handedOut.at(-1), Math.ceil(nowMs)]
     if (last?.atMs === atMs) last.count += count
     else this.#handedOut.push({ atMs, count })
+    return this.#handedOut.at(-1)!
+  }
+
+  /** So many of these jobs stop counting, unless their span is over. */
+  giveBack(starts: Starts, count: number): void {
+    const given = Math.min(count, starts.count)
+    starts.count -= given
+    this.#count -= given
   }
 }

@@ -6,7 +6,8 @@ import type { Allowance } from "./delivery-order.js"
 import type { JobOrder } from "./job-order.js"
 import { KeyScan, type ScanHost } from "./key-scan.js"
 import type { LoadedPartition } from "./loaded-partition.js"
-import { RateLimit } from "./rate-limit.js"
+import { RateLimit, type Starts } from "./rate-limit.js"
+import type { Lock } from "./runs.js"
 
 export interface RulesHost extends Omit<ScanHost, "isAwaited"> {
   suitsLimit(): boolean
@@ -20,6 +21,7 @@ export interface RulesHost extends Omit<ScanHost, "isAwaited"> {
 
 export class RuleKeeper {
   readonly #rate: RateLimit
+  readonly #starts = new WeakMap<Lock, Starts>()
   #scan: KeyScan | undefined
   #isStopped = false
 
@@ -84,11 +86,17 @@ export class RuleKeeper {
   }
 
   /** Call the result with the response. */
-  acquired(count: number, { jobs }: QueueRules): (() => void) | undefined {
+  acquired(count: number, lock: Lock, { jobs }: QueueRules): (() => void) | undefined {
     this.#scan?.delivered()
     if (jobs === 0 || count === 0) return undefined
     this.#rate.acquired(count)
-    return () => this.#rate.sent(count, this.loaded.env.clock.monotonicMs())
+    return () => void this.#starts.set(lock, this.#rate.sent(count, this.loaded.env.clock.monotonicMs()))
+  }
+
+  /** A job with this lock has started no handler. After a renewal it has another lock, and counts as started. */
+  declined(lock: Lock): void {
+    const starts = this.#starts.get(lock)
+    if (starts !== undefined) this.#rate.giveBack(starts, 1)
   }
 
   get obstacle(): string | undefined {

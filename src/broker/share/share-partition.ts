@@ -10,7 +10,7 @@ import type { LeaderEpoch, Offset } from "../../core/base/ids.js"
 import type { Env, Timer } from "../../core/env/env.js"
 import type { Condition } from "../../core/observe/conditions.js"
 import { type ErrorCode, Errors } from "../../core/protocol/errors.js"
-import { jobOutcomes } from "../../core/protocol/messages/queue-jobs.js"
+import { jobActions, jobOutcomes } from "../../core/protocol/messages/queue-jobs.js"
 import type { Partition } from "../replication/partition.js"
 import type { AdvanceListener } from "../replication/advance-listeners.js"
 import type { ShareSettings, ShareSettingsOf } from "../requests/share-settings.js"
@@ -347,7 +347,7 @@ export class SharePartition implements AdvanceListener {
     const acquired = window.order.acquire(limited, room, settings, lock)
     if (acquired === undefined) return undefined
     const { ranges, count, records } = acquired
-    const sent = settings.rules && keeper.acquired(count, settings.rules)
+    const sent = settings.rules && keeper.acquired(count, lock, settings.rules)
     const stored = writer.flush()
     const startLock = (): void => {
       sent?.()
@@ -382,7 +382,7 @@ export class SharePartition implements AdvanceListener {
   async settle(memberId: string, jobs: readonly SettledJob[]): Promise<number[] | Refusal> {
     const loaded = await this.loaded()
     if ("errorCode" in loaded) return loaded
-    const { window, endings } = loaded
+    const { window, endings, keeper } = loaded
     const reports = new Map<SettledJob, Promise<boolean>>()
     for (const job of jobs) {
       const stored = checkJob(window, job) === jobOutcomes.done && endings.storeReport(job)
@@ -398,6 +398,7 @@ export class SharePartition implements AdvanceListener {
       const outcome = checkJob(window, job)
       if (outcome !== jobOutcomes.done) return outcome
       if (reports.has(job)) endings.keepReport(job.offset)
+      if (job.action === jobActions.decline) keeper.declined(window.runs.at(job.offset)!.lock!)
       settleJob(window, job, renewed, wallMs)
       return outcome
     })

@@ -143,3 +143,13 @@ test("the test broker says once why an invalid job has no dead letter yet", asyn
   assert.equal(warnings.length, 1)
   assert.match(warnings[0]!, /queue g waits 15 minutes.*advance\("16m"\).*unknown form/)
 })
+
+test("a declined delivery does not count for the limit, and each start does", async () => {
+  await using t = await site({ limit: { jobs: 1, per: "1s" } })
+  await t.worker(1)
+  await t.broker.clock.advance("2s")
+  await t.send(`2 2 2 2 2 ${Array(20).fill("1").join(" ")}`)
+  const before = t.done.length
+  await t.broker.clock.advance("10s")
+  assert.ok([9, 10].includes(t.done.length - before), `${t.done.length - before} jobs have started`)
+})
