@@ -1,8 +1,8 @@
-/** Checks the results that members report for their records, and applies them to a window. */
+/** Checks the results that members report for their records, and applies them to a window. `nowMs` is monotonic. */
 import type { Offset } from "../../core/base/ids.js"
 import { Errors } from "../../core/protocol/errors.js"
 import { jobActions, jobOutcomes } from "../../core/protocol/messages/queue-jobs.js"
-import { nextWaitMs } from "./declined-jobs.js"
+import { Decoding, nextWaitMs } from "./declined-jobs.js"
 import { type AcknowledgedRange, acknowledgeTypes, type DeliveryWindow, type Refusal } from "./delivery-window.js"
 import { isFinished, type Lock, type Run, sizeOf } from "./runs.js"
 
@@ -16,6 +16,9 @@ export interface SettledJob {
   readonly report: Uint8Array | null
 }
 
+/** The worker has given the job to its handler. */
+const typesOfDecoded: readonly number[] = [acknowledgeTypes.accept, acknowledgeTypes.release, acknowledgeTypes.renew]
+
 /**
  * Applies all ranges or none. As in Kafka, records before the start are ignored. `renewed` is the lock of renewed
  * records, or undefined if the group does not allow renewals.
@@ -25,6 +28,7 @@ export function acknowledgeRanges(
   memberId: string,
   ranges: readonly AcknowledgedRange[],
   renewed: Lock | undefined,
+  nowMs: number,
 ): Refusal | undefined {
   for (const range of ranges) {
     const refusal = check(window, memberId, range, renewed)
@@ -35,7 +39,7 @@ export function acknowledgeRanges(
       const type = types[types.length === 1 ? 0 : first - firstOffset]!
       let last = types.length === 1 ? lastOffset : first
       while (last < lastOffset && types[last + 1 - firstOffset] === type) last++
-      window.runs.change(first, last, (run) => apply(window, run, type, renewed))
+      window.runs.change(first, last, (run) => apply(window, run, type, renewed, nowMs))
       first = last + 1
     }
   }
@@ -44,7 +48,7 @@ export function acknowledgeRanges(
 }
 
 /** One of `jobOutcomes`: `done` if the delivery has the lock of its job, and the action may follow. */
-export function checkJob(window: DeliveryWindow, { offset, deliveryCount, action }: SettledJob): number {
+export function checkJob(window: DeliveryWindow, { offset, deliveryCount, action }: SettledJob, nowMs: number): number {
   if (offset < window.runs.start) return jobOutcomes.finished
   const found = window.runs.at(offset)
   if (found === undefined) return jobOutcomes.lost
@@ -53,18 +57,21 @@ export function checkJob(window: DeliveryWindow, { offset, deliveryCount, action
   if (open.deliveryCount !== deliveryCount) return jobOutcomes.lost
   if (found.lock === undefined) return jobOutcomes.released
   if (found.lock.deadlineMs === Number.POSITIVE_INFINITY) return jobOutcomes.lost
-  const isOverdue = action === jobActions.decline && nextWaitMs(offset, found.declines) === 0
+  const isOverdue = action === jobActions.decline && waitAfterDecline(window, offset, nowMs) === 0
   return isOverdue ? jobOutcomes.overdue : jobOutcomes.done
 }
 
 /** For a job that `checkJob` has passed. */
-export function settleJob(window: DeliveryWindow, job: SettledJob, renewed: Lock, wallMs: number): void {
+export function settleJob(window: DeliveryWindow, job: SettledJob, renewed: Lock, nowMs: number, wallMs: number): void {
   const { offset, action } = job
-  const delayMs = action === jobActions.decline ? nextWaitMs(offset, window.runs.at(offset)!.declines) : job.delayMs
+  const delayMs = action === jobActions.decline ? waitAfterDecline(window, offset, nowMs) : job.delayMs
   const notBeforeMs = delayMs > 0 ? Math.min(Math.ceil(wallMs + delayMs), Number.MAX_SAFE_INTEGER) : undefined
-  window.runs.change(offset, offset, (run) => apply(window, run, action, renewed, notBeforeMs))
+  window.runs.change(offset, offset, (run) => apply(window, run, action, renewed, nowMs, notBeforeMs))
   window.settle()
 }
+
+const waitAfterDecline = ({ runs, counts }: DeliveryWindow, offset: Offset, nowMs: number): number =>
+  nextWaitMs(offset, runs.at(offset)!.declines, Decoding.of(counts).goesOn(nowMs))
 
 function check(
   { runs }: DeliveryWindow,
@@ -90,9 +97,17 @@ function check(
 }
 
 /** The actions of jobs have the numbers of Kafka's types. */
-function apply(window: DeliveryWindow, run: Run, type: number, renewed: Lock | undefined, notBeforeMs?: number): void {
+function apply(
+  window: DeliveryWindow,
+  run: Run,
+  type: number,
+  renewed: Lock | undefined,
+  nowMs: number,
+  notBeforeMs?: number,
+): void {
   // Two ranges may have one offset in common.
   if (run.state !== "acquired") return
+  if (run.declines > 0 && typesOfDecoded.includes(type)) Decoding.of(window.counts).note(nowMs)
   if (type === acknowledgeTypes.renew) run.lock = renewed
   else if (type === acknowledgeTypes.release || type === jobActions.giveBack || type === jobActions.decline) {
     if (type === jobActions.decline) run.declines++

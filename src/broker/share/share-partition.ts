@@ -368,8 +368,9 @@ export class SharePartition implements AdvanceListener {
     const { window, writer } = this.#loaded
     const { memberId } = session
     const { lockMs, renewEnabled } = settings
-    const renewed = newLock(memberId, this.home.env.clock.monotonicMs() + lockMs, keepMsOf(session, settings))
-    const refusal = acknowledgeRanges(window, memberId, ranges, renewEnabled ? renewed : undefined)
+    const nowMs = this.home.env.clock.monotonicMs()
+    const renewed = newLock(memberId, nowMs + lockMs, keepMsOf(session, settings))
+    const refusal = acknowledgeRanges(window, memberId, ranges, renewEnabled ? renewed : undefined, nowMs)
     if (refusal !== undefined) return refusal
     const renews = ranges.some((range) => range.acknowledgeTypes.includes(acknowledgeTypes.renew))
     if (renews) this.#expireIn(lockMs)
@@ -383,23 +384,23 @@ export class SharePartition implements AdvanceListener {
     const loaded = await this.loaded()
     if ("errorCode" in loaded) return loaded
     const { window, endings, keeper } = loaded
+    const { clock } = this.home.env
     const reports = new Map<SettledJob, Promise<boolean>>()
     for (const job of jobs) {
-      const stored = checkJob(window, job) === jobOutcomes.done && endings.storeReport(job)
+      const stored = checkJob(window, job, clock.monotonicMs()) === jobOutcomes.done && endings.storeReport(job)
       if (stored) reports.set(job, stored)
     }
     if (reports.size > 0) await Promise.all(new Set(reports.values()))
     if (this.#droppedFor !== undefined) return this.#droppedFor
-    const { clock } = this.home.env
     const { lockMs } = this.home.settings(this.key.groupId)
-    const renewed = newLock(memberId, clock.monotonicMs() + lockMs, Number.POSITIVE_INFINITY)
-    const wallMs = clock.wallMs()
+    const [nowMs, wallMs] = [clock.monotonicMs(), clock.wallMs()]
+    const renewed = newLock(memberId, nowMs + lockMs, Number.POSITIVE_INFINITY)
     const outcomes = jobs.map((job) => {
-      const outcome = checkJob(window, job)
+      const outcome = checkJob(window, job, nowMs)
       if (outcome !== jobOutcomes.done) return outcome
       if (reports.has(job)) endings.keepReport(job.offset)
       if (job.action === jobActions.decline) keeper.declined(window.runs.at(job.offset)!.lock!)
-      settleJob(window, job, renewed, wallMs)
+      settleJob(window, job, renewed, nowMs, wallMs)
       return outcome
     })
     this.#expireIn(lockMs)

@@ -22,7 +22,7 @@ async function site(rules: Partial<QueueConfig<string>> = {}, keysMax?: number) 
     ...{ ...t, done, lines, letters },
     deliveries: () => deliveries,
     dead: async () => (await letters()).map(({ record }) => record.value).join(" "),
-    async worker(version: number) {
+    async worker(version: number, work?: () => Promise<void>) {
       const client = t.broker.client({ logger: { warn: (line) => void lines.push(line) } })
       const value = upTo(version)
       const decode = (bytes: Buffer) => {
@@ -30,10 +30,11 @@ async function site(rules: Partial<QueueConfig<string>> = {}, keysMax?: number) 
         return value.decode(bytes)
       }
       const queue = client.queue({ ...t.config, topics: [topic("jobs", { key: string, value: { ...value, decode } })] })
-      const handler = ({ value }: { value: string | null }, { attempt }: { attempt: number }): void => {
+      const handler = ({ value }: { value: string | null }, { attempt }: { attempt: number }) => {
         done.push(attempt === 1 ? value! : `${value} in attempt ${attempt}`)
+        return work?.()
       }
-      void queue.run(handler, { retry: { attempts: 1 } })
+      void queue.run(handler, { retry: { attempts: 1 }, ...(work && { concurrency: 1 }) })
       await t.during(queue.ready())
       return { close: () => t.during(client.close()) }
     },
@@ -152,4 +153,20 @@ test("a declined delivery does not count for the limit, and each start does", as
   const before = t.done.length
   await t.broker.clock.advance("10s")
   assert.ok([9, 10].includes(t.done.length - before), `${t.done.length - before} jobs have started`)
+})
+
+test("declined jobs wait for a busy worker that decodes them, and an invalid one gets its letter afterwards", async () => {
+  await using t = await site()
+  await t.send(`3 ${Array(17).fill("2").join(" ")}`)
+  await t.worker(1)
+  let finish = (): void => {}
+  const busy = await t.worker(2, () => new Promise((resolve) => (finish = resolve)))
+  for (let minutes = 0; minutes < 45 && t.done.length < 17; minutes++) {
+    await t.broker.clock.advance("1m")
+    finish()
+  }
+  await busy.close()
+  assert.equal(await t.dead(), "")
+  await t.broker.clock.advance("17m")
+  assert.deepEqual([t.done.length, await t.dead()], [17, "3"])
 })
