@@ -29,6 +29,7 @@ import {
   sizeOf,
   type Unit,
 } from "./runs.js"
+import { ownerOf, SpareJobs } from "./spare-jobs.js"
 import type { StateBatch } from "./state-client.js"
 import { batchOf, endedMs, endedMsOf, joinedDeliveryCount, stored, UnstoredBatches } from "./stored-runs.js"
 import { heldMs, WaitingRecords } from "./waiting-records.js"
@@ -89,6 +90,8 @@ export class DeliveryWindow {
   onFinished: ((first: Offset, last: Offset) => void) | undefined
   /** Called before a run is accepted or archived. It must not change the window. */
   onFinishing: ((run: Run, isAccepted: boolean) => void) | undefined
+  /** Called when the lock of a run ends. It must not change the window. */
+  onUnlocked: ((first: Offset, last: Offset) => void) | undefined
   order: DeliveryOrder
   #returned = 0
   /** All records below it are finished, are `archiving` or were delayed. */
@@ -96,6 +99,7 @@ export class DeliveryWindow {
   /** No record below it is available or unread. */
   #availableFrom: Offset
   readonly #changes = new UnstoredBatches()
+  readonly #spares = new SpareJobs(this.#changes)
   #takenStart: Offset
   /** Of the last call of `returnDue`. */
   #wallMs = 0
@@ -121,7 +125,13 @@ export class DeliveryWindow {
       const isOpen = deliveryState < stored.accepted
       if (lastOffset < this.runs.end || (isOpen && deliveryCount <= 0 && notBeforeMs <= 0)) continue
       const first = Math.max(firstOffset, this.runs.end)
+      const owner = ownerOf(batch)
       this.#extendTo(lastOffset)
+      if (owner !== undefined && this.#isUnfinished(owner)) {
+        for (let offset = first; offset <= lastOffset; offset++) this.#spares.link(owner, offset)
+        this.runs.change(first, lastOffset, (run) => this.#close(run, "passed"))
+        continue
+      }
       this.runs.change(first, lastOffset, (run) => {
         run.deliveryCount = deliveryCount
         run.uncounted = batch.uncounted
@@ -245,6 +255,32 @@ export class DeliveryWindow {
   isTaken(offset: Offset): boolean {
     const run = offset < this.runs.start ? undefined : this.runs.at(offset)
     return run !== undefined && (run.state === "acquired" || awaitsLetter(run))
+  }
+
+  /** A worker could not decode the job, so it may never run. */
+  wasDeclined(offset: Offset): boolean {
+    return ((this.waiting.at(offset) ?? this.runs.at(offset))?.declines ?? 0) > 0
+  }
+
+  /** Like `drop`, for a duplicate of an unfinished job. See `spare-jobs.ts`. */
+  dropFor(owner: Offset, offset: Offset): void {
+    const { deliveryCount = 0 } = this.waiting.at(offset) ?? this.runs.at(offset) ?? {}
+    if (deliveryCount > 0 || !this.#spares.add(owner, offset)) return void this.drop(offset)
+    this.#extendTo(offset)
+    if (!this.waiting.removeAt(offset)) this.runs.change(offset, offset, (run) => this.#close(run, "passed"))
+    this.#finished(offset, offset)
+  }
+
+  /** The oldest duplicate that was dropped for this job. */
+  spareOf(owner: Offset): Offset | undefined {
+    return this.#spares.of(owner)[0]
+  }
+
+  /** Lets the job of `spareOf` wait again. */
+  reviveSpareOf(owner: Offset, notBeforeMs: number): void {
+    const batch = this.#spares.revive(owner, notBeforeMs)
+    this.#addWaiting(batch)
+    this.#changes.add(batch)
   }
 
   /** Archives a record that is not acquired. */
@@ -416,6 +452,10 @@ export class DeliveryWindow {
     return { startOffset, deliveryCompleteCount, batches: this.#changes.takeFrom(startOffset) }
   }
 
+  #isUnfinished(offset: Offset): boolean {
+    return offset >= this.runs.start && (!isFinished(this.runs.at(offset)!) || this.waiting.at(offset) !== undefined)
+  }
+
   #extendTo(last: Offset): void {
     this.sizes.unread += Math.max(0, last + 1 - this.runs.end)
     this.runs.extendTo(last)
@@ -477,6 +517,7 @@ export class DeliveryWindow {
 
   #finished(first: Offset, last: Offset): void {
     if (this.unchecked.size > 0) forEachIn(this.unchecked, first, last, (offset) => this.unchecked.delete(offset))
+    this.#spares.finished(first, last)
     this.onFinished?.(first, last)
     this.order.finished(first, last)
   }
@@ -498,7 +539,10 @@ export class DeliveryWindow {
     const isFinal = run.state === "accepted" || run.state === "archived"
     invariant(!isFinal || state === "passed", "a finished record must not be delivered again")
     invariant(this.sizes[run.state] >= sizeOf(run), "each record of a window must be counted in its state")
-    if (run.state === "acquired") this.order.unlocked(run)
+    if (run.state === "acquired") {
+      this.order.unlocked(run)
+      this.onUnlocked?.(run.first, run.last)
+    }
     this.sizes[run.state] -= sizeOf(run)
     this.sizes[state] += sizeOf(run)
     run.state = state

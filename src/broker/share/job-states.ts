@@ -59,29 +59,31 @@ export async function findJobs(
   if (scan?.jobs === undefined) return notLeading
   const jobs: JobAnswer[] = []
   /** `below`: outcomes from this offset on belong to jobs that may be unfinished. */
-  const open: (WantedOutcome & { at: number; below: Offset; isUnfinished: boolean })[] = []
+  const open: (WantedOutcome & { at: number; below: Offset; unfinished: Offset[] })[] = []
   for (const { key, awaited, logEnd: firstEnd } of questions) {
     const name = nameOf(key)
     if (!scan.ask(name)) {
       jobs.push(answerOf("again"))
       continue
     }
-    const [oldest] = scan.jobs.unfinishedOf(name)
+    const unfinished = scan.jobs.unfinishedOf(name)
+    // A later job can end before a declined one.
+    const blocking = unfinished.find((offset) => !loaded.window.wasDeclined(offset))
+    const oldest = blocking ?? unfinished.at(-1)
     const isRead = scan.offset >= (firstEnd < 0 ? logEnd : Math.min(firstEnd, logEnd))
     const at = jobs.length
     // An unread record may cancel the job. Those behind an open transaction do not count yet.
     if (oldest !== undefined && (isRead || scan.offset >= loaded.endOffset()))
       jobs.push(unfinishedAnswer(loaded, oldest, isRead ? scan.jobs.newestOf(name) : -1))
     else jobs.push(answerOf("again"))
-    if (!isRead || (oldest !== undefined && (awaited < 0 || oldest <= awaited))) continue
-    const isUnfinished = oldest !== undefined
+    if (!isRead || (blocking !== undefined && (awaited < 0 || blocking <= awaited))) continue
     open.push({
       at,
       key: outcomeKey(partition.topic, name),
-      awaited,
+      awaited: awaited < 0 ? (oldest ?? awaited) : awaited,
       logEnd: firstEnd,
-      below: oldest ?? scan.offset,
-      isUnfinished,
+      below: blocking ?? scan.offset,
+      unfinished,
     })
   }
   const isBehind = scan.offset < logEnd && loaded.endOffset() < partition.highWatermark
@@ -90,9 +92,10 @@ export async function findJobs(
   if (open.length === 0 || !(await writer.isStoredWithin(waitMsMax))) return answers
   const found = await findOutcomes(loaded, sources, open)
   if ("errorCode" in found) return found
-  for (const [index, { at, isUnfinished, ...question }] of open.entries()) {
+  for (const [index, { at, unfinished, ...question }] of open.entries()) {
+    const isUnfinished = unfinished.length > 0
     const answer = finishedAnswer(found[index]!, partition, question, isUnfinished)
-    if (answer.offset >= 0 || !isUnfinished) jobs[at] = answer
+    if (!isUnfinished || (answer.offset >= 0 && !unfinished.includes(answer.offset))) jobs[at] = answer
   }
   return answers
 }

@@ -187,13 +187,25 @@ export class KeptJobs {
     if (offsets.length === 0) return
     if (name !== undefined) this.asked.forget(name)
     this.#noteAside(name)
-    // A successor is of no use in memory before its predecessor is due.
+    // A successor is of no use in memory before its predecessor is due, unless they take turns.
     let fromMs = 0
     for (const each of offsets) {
       this.order?.forget(each, each)
-      this.window.setAside(each, fromMs)
-      fromMs = this.window.waiting.at(each)!.notBeforeMs
+      const wasDeclined = offsets.length > 1 && this.window.wasDeclined(each)
+      this.window.setAside(each, wasDeclined ? 0 : fromMs)
+      if (!wasDeclined) fromMs = this.window.waiting.at(each)!.notBeforeMs
     }
+  }
+
+  /** Lets the oldest spare job of a running job wait again, if the key is in memory. `record` is its record. */
+  revive(owner: Offset, offset: Offset, record: RecordView): void {
+    const { window, jobs } = this
+    const name = jobs?.nameAt(owner)
+    const isPinned = name !== undefined && window.isTaken(owner) && !window.unchecked.has(owner)
+    if (!isPinned || window.spareOf(owner) !== offset || !jobs!.mayTakeTurns(name)) return
+    this.order?.note(offset, record)
+    window.reviveSpareOf(owner, Math.max(endedMs.released, notBeforeOf(record) ?? 0))
+    jobs!.addToTurns(name, offset)
   }
 
   /** Call it after locks have ended, and before the next acquisition. */

@@ -96,6 +96,21 @@ export class KeyScan implements BudgetHolder {
     return isKnown
   }
 
+  /**
+   * For a job that its worker is declining: lets the oldest job that was dropped for it wait again. If that is not
+   * possible now, it follows with the next decline. Undefined: there is none.
+   */
+  reviveSpareOf(owner: Offset): Promise<void> | undefined {
+    const offset = this.jobs?.stays === "first" ? this.loaded.window.spareOf(owner) : undefined
+    if (offset === undefined || offset >= this.offset) return undefined
+    return this.loaded.read(offset, 1).then((chunk) => {
+      const found = chunk instanceof Chunk ? chunk.recordsFrom(offset).next().value : undefined
+      if (this.#isStopped || found?.offset !== offset || found.record === undefined) return
+      this.#kept.revive(owner, offset, found.record)
+      this.loaded.changed()
+    })
+  }
+
   shrink(): void {
     this.#generations.shrink()
   }

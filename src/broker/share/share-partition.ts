@@ -386,10 +386,16 @@ export class SharePartition implements AdvanceListener {
     const { window, endings, keeper } = loaded
     const { clock } = this.home.env
     const reports = new Map<SettledJob, Promise<boolean>>()
+    const revivals: Promise<void>[] = []
     for (const job of jobs) {
-      const stored = checkJob(window, job, clock.monotonicMs()) === jobOutcomes.done && endings.storeReport(job)
+      if (checkJob(window, job, clock.monotonicMs()) !== jobOutcomes.done) continue
+      const stored = endings.storeReport(job)
       if (stored) reports.set(job, stored)
+      // While the job has its lock, its key stays in memory.
+      const revived = job.action === jobActions.decline && keeper.scan?.reviveSpareOf(job.offset)
+      if (revived) revivals.push(revived)
     }
+    if (revivals.length > 0) await Promise.all(revivals)
     if (reports.size > 0) await Promise.all(new Set(reports.values()))
     if (this.#droppedFor !== undefined) return this.#droppedFor
     const { lockMs } = this.home.settings(this.key.groupId)

@@ -3,12 +3,15 @@
  *
  * The keys are not stored. Invariant: the same calls for the records that are still unfinished give the same state. So
  * a tombstone stays unfinished until the job that it has found running has ended.
+ *
+ * With "first", a key with a declined job and further jobs has `key-turns.ts` in place of a succession.
  */
 import { hash } from "node:crypto"
 import type { Offset } from "../../core/base/ids.js"
 import type { RecordView } from "../../core/protocol/record-batch.js"
 import type { DeliveryWindow } from "./delivery-window.js"
 import type { BudgetShare } from "./job-budget.js"
+import { KeyTurns } from "./key-turns.js"
 import { forEachIn } from "./offset-maps.js"
 import { attemptsOf, awaitsLetter, isFinished } from "./runs.js"
 import { endedMs } from "./stored-runs.js"
@@ -52,10 +55,13 @@ export function nameOf(key: Uint8Array): string {
 export class UniqueJobs {
   /** The newest unfinished job of each key. */
   readonly #offsets = new Map<string, Offset>()
-  /** The other unfinished jobs of a key, which had begun when a later record came. */
+  /** The other unfinished jobs of a key, which had begun when a later record came. The oldest job first. */
   readonly #earlier = new Map<string, Offset[]>()
   readonly #keys = new Map<Offset, string>()
   readonly #successions = new Map<string, Succession>()
+  readonly #turns = new Map<string, KeyTurns>()
+  /** The keys whose turns must be followed. */
+  readonly #changedTurns = new Set<string>()
 
   constructor(
     private readonly window: DeliveryWindow,
@@ -64,6 +70,9 @@ export class UniqueJobs {
     private readonly onCancelled: (offset: Offset) => void,
   ) {
     window.onFinished = (first, last) => forEachIn(this.#keys, first, last, (offset) => this.#forget(offset))
+    window.onUnlocked = (first, last) => {
+      if (this.#turns.size > 0) forEachIn(this.#keys, first, last, (offset) => this.#changed(this.#keys.get(offset)!))
+    }
   }
 
   nameAt(offset: Offset): string | undefined {
@@ -89,14 +98,25 @@ export class UniqueJobs {
     const { window } = this
     const { offset, name: key, isTombstone, notBeforeMs, history } = record
     const hasBegun = notBeforeMs === undefined && window.isTaken(offset)
-    const before = this.#offsets.get(key)
     if (isTombstone) window.counts.cancellations++
+    if (isTombstone && this.#turns.has(key)) this.#cancelTurns(key)
+    const before = this.#offsets.get(key)
+    if (!isTombstone && this.#needsTurns(key, before, record)) {
+      const isKept =
+        before === undefined ||
+        window.wasDeclined(before) ||
+        window.isTaken(before) ||
+        this.#wasDelivered(record) ||
+        this.#getsSuccessor(before, history)
+      if (!isKept) return void this.#dropFor(before, offset)
+      if (notBeforeMs !== undefined) window.enqueue(offset, notBeforeMs)
+      return void this.addToTurns(key, offset)
+    }
     if (before !== undefined) {
       if (window.isTaken(before)) this.#precedes(key, before)
-      else if (isTombstone || this.stays === "last" || this.#waitsForDeclined(key))
-        this.#drop(before, isTombstone ? "cancelled" : "replaced")
+      else if (isTombstone || this.stays === "last") this.#drop(before, isTombstone ? "cancelled" : "replaced")
       else if (hasBegun || this.#getsSuccessor(before, history)) this.#precedes(key, before)
-      else return void this.#drop(offset, "replaced")
+      else return void this.#dropFor(before, offset)
     }
     const succession = this.#successions.get(key)
     if (isTombstone && (succession === undefined || succession.tombstone !== undefined)) return void window.drop(offset)
@@ -108,8 +128,25 @@ export class UniqueJobs {
     }
     if (isTombstone) return
     this.#offsets.set(key, offset)
-    this.#keys.set(offset, key)
-    this.share.add(keyBytesOf(key))
+    this.#remember(key, offset)
+  }
+
+  /** No tombstone waits for the running job of the key, which it cancels. */
+  mayTakeTurns(name: string): boolean {
+    return this.stays === "first" && this.#successions.get(name)?.tombstone === undefined
+  }
+
+  /** For a job that the window has, if the key `mayTakeTurns`. It can be older than other jobs of the key. */
+  addToTurns(name: string, offset: Offset): void {
+    const turns = this.#turnsOf(name)
+    const [earlier, newest] = [this.#earlier.getOrInsert(name, []), this.#offsets.get(name)]
+    if (newest !== undefined) earlier.push(newest)
+    earlier.splice(earlier.findLastIndex((each) => each < offset) + 1, 0, offset)
+    this.#offsets.set(name, earlier.pop()!)
+    if (earlier.length === 0) this.#earlier.delete(name)
+    this.#remember(name, offset)
+    turns.add(offset)
+    this.#changed(name)
   }
 
   /** Forgets the jobs of a key and returns them, the oldest first. There are none if one of them is running. */
@@ -118,14 +155,19 @@ export class UniqueJobs {
     const succession = this.#successions.get(name)
     if (succession?.tombstone !== undefined || offsets.some((offset) => this.window.isTaken(offset))) return []
     if (succession !== undefined) this.#end(name, succession)
+    this.#endTurns(name)
     for (const offset of offsets) this.#forget(offset)
     return offsets
   }
 
   /** Call it after locks have ended, and before the next acquisition. */
   follow(): void {
-    if (this.#successions.size === 0) return
+    if (this.#successions.size + this.#changedTurns.size === 0) return
     for (const [key, succession] of this.#successions) {
+      if (this.#followsDeclined(key)) {
+        this.#turnsOf(key)
+        continue
+      }
       const { tombstone } = succession
       succession.begun = succession.begun.filter((offset) => {
         const state = this.#stateOf(offset)
@@ -136,14 +178,74 @@ export class UniqueJobs {
       })
       if (succession.begun.length === 0) this.#end(key, succession)
     }
+    for (const key of this.#changedTurns) this.#followTurns(key)
+    this.#changedTurns.clear()
     this.window.settle()
   }
 
   /** The queue has stopped being unique in this way, or the partition is unloaded. */
   stop(): void {
     for (const [key, succession] of this.#successions) this.#end(key, succession)
+    for (const key of this.#turns.keys()) this.#endTurns(key)
     this.window.settle()
-    this.window.onFinished = undefined
+    this.window.onFinished = this.window.onUnlocked = undefined
+  }
+
+  #needsTurns(key: string, before: Offset | undefined, record: KeyedRecord): boolean {
+    if (this.#turns.has(key)) return true
+    if (before === undefined || !this.mayTakeTurns(key)) return false
+    const { window } = this
+    const isDeclined = record.notBeforeMs === undefined && window.wasDeclined(record.offset)
+    return isDeclined || window.wasDeclined(before) || this.#followsDeclined(key)
+  }
+
+  #followsDeclined(key: string): boolean {
+    const begun = this.#successions.get(key)?.begun
+    return begun?.some((offset) => this.window.wasDeclined(offset)) === true && this.mayTakeTurns(key)
+  }
+
+  #wasDelivered({ offset, notBeforeMs }: KeyedRecord): boolean {
+    const { runs, waiting } = this.window
+    return notBeforeMs === undefined && (waiting.at(offset) ?? runs.at(offset)!).deliveryCount > 0
+  }
+
+  /** They replace the succession of the key. */
+  #turnsOf(key: string): KeyTurns {
+    return this.#turns.getOrInsertComputed(key, () => {
+      const [succession, turns] = [this.#successions.get(key), new KeyTurns(this.window)]
+      if (succession !== undefined) this.#end(key, succession)
+      for (const offset of this.unfinishedOf(key)) turns.add(offset)
+      this.#changedTurns.add(key)
+      return turns
+    })
+  }
+
+  #changed(key: string): void {
+    if (this.#turns.has(key)) this.#changedTurns.add(key)
+  }
+
+  #followTurns(key: string): void {
+    const earlier = this.#earlier.get(key) ?? []
+    if (earlier.length + Number(this.#offsets.has(key)) > 1) return void this.#turns.get(key)!.follow()
+    this.#endTurns(key)
+    if (earlier.length > 0) this.#offsets.set(key, earlier[0]!)
+    this.#earlier.delete(key)
+  }
+
+  #endTurns(key: string): void {
+    this.#turns.get(key)?.stop()
+    this.#turns.delete(key)
+    this.#changedTurns.delete(key)
+  }
+
+  /** Only a running job is left, which the tombstone then waits for. */
+  #cancelTurns(key: string): void {
+    this.#endTurns(key)
+    for (const offset of this.unfinishedOf(key).reverse())
+      if (!this.window.isTaken(offset)) this.#drop(offset, "cancelled")
+    const running = this.unfinishedOf(key)
+    this.#earlier.delete(key)
+    for (const offset of running) this.#precedes(key, offset)
   }
 
   #end(key: string, { tombstone, release }: Succession): void {
@@ -169,18 +271,8 @@ export class UniqueJobs {
     const run = runs.at(offset)!
     const job = isFinished(run) ? waiting.at(offset)! : run
     if (job.deliveryCount === 0) return false
-    if (history === "kept" || (history === "new" && job === run) || this.#wasDeclined(offset)) return true
+    if (history === "kept" || (history === "new" && job === run) || this.window.wasDeclined(offset)) return true
     return job.notBeforeMs <= endedMs.released || attemptsOf(job) >= rules().deliveryLimit
-  }
-
-  /** A worker could not decode the job, so it may never run. */
-  #wasDeclined(offset: Offset): boolean {
-    return ((this.window.waiting.at(offset) ?? this.window.runs.at(offset))?.declines ?? 0) > 0
-  }
-
-  /** Then the newest job stays with "first" too, because its sender is the most likely to be repaired. */
-  #waitsForDeclined(key: string): boolean {
-    return this.#earlier.get(key)?.some((offset) => this.#wasDeclined(offset)) === true
   }
 
   #precedes(key: string, offset: Offset): void {
@@ -199,14 +291,26 @@ export class UniqueJobs {
     this.window.drop(offset)
   }
 
+  #dropFor(owner: Offset, offset: Offset): void {
+    this.window.counts.replaced++
+    this.window.dropFor(owner, offset)
+  }
+
+  #remember(key: string, offset: Offset): void {
+    this.#keys.set(offset, key)
+    this.share.add(keyBytesOf(key))
+  }
+
   #forget(offset: Offset): void {
     const key = this.#keys.get(offset)
     if (key === undefined) return
     this.#keys.delete(offset)
     this.share.add(-keyBytesOf(key))
+    this.#turns.get(key)?.remove(offset)
+    this.#changed(key)
     if (this.#offsets.get(key) === offset) return void this.#offsets.delete(key)
     const earlier = this.#earlier.get(key)!
-    earlier.splice(earlier.indexOf(offset), 1)
+    earlier.splice(earlier.lastIndexOf(offset), 1)
     if (earlier.length === 0) this.#earlier.delete(key)
   }
 }

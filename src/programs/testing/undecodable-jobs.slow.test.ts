@@ -96,8 +96,8 @@ test("the calls of later do not count for the time of an undecodable job", async
 })
 
 for (const [unique, dead, keysMax] of [
-  ["first", "a2", undefined],
-  ["first", "a2", 0],
+  ["first", "a2 a3", undefined],
+  ["first", "a2 a3", 0],
   ["last", "", undefined],
 ] as const)
   test(`with "${unique}", undecodable jobs keep no later job of their key out, also at a new leader (budget: ${keysMax ?? "default"})`, async () => {
@@ -118,7 +118,7 @@ test('with "first", a job that only a new worker decodes stays, and a tombstone 
   await t.send("a1 b-")
   await t.worker(2)
   await t.broker.clock.advance("10s")
-  assert.deepEqual([t.done, await t.dead()], [["a2", "a1"], ""])
+  assert.deepEqual([t.done, await t.dead()], [["a1", "a2"], ""])
 })
 
 test("with a broker that does not keep undecodable jobs, the dead letter comes at once", async () => {
@@ -169,4 +169,30 @@ test("declined jobs wait for a busy worker that decodes them, and an invalid one
   assert.equal(await t.dead(), "")
   await t.broker.clock.advance("17m")
   assert.deepEqual([t.done.length, await t.dead()], [17, "3"])
+})
+
+for (const [keysMax, priorities] of [
+  [undefined, false],
+  [0, true],
+] as const)
+  test(`with "first", a job starts at once behind declined ones, also if it was dropped before (budget: ${keysMax ?? "default"})`, async () => {
+    await using t = await site({ unique: "first", priorities }, keysMax)
+    await t.send("a3 a2 a1 a0 b1 b0 c2 d2 e2 f2")
+    await t.restart()
+    await t.worker(1)
+    await t.broker.clock.advance("10s")
+    assert.deepEqual(t.done.toSorted(), ["a1", "b1"])
+    await t.restart()
+    await t.broker.clock.advance("1m")
+    await t.send("c1 c3")
+    await t.broker.clock.advance("10s")
+    assert.deepEqual(t.done.toSorted(), ["a1", "b1", "c1"])
+  })
+
+test("a waiter gets the result of a job that has passed a declined one at once", async () => {
+  await using t = await site({ unique: "first", results: true })
+  await t.send("a2 a1")
+  await t.worker(1)
+  const { state } = await t.during(t.client.job({ group: "g", topic: "jobs", key: "a" }).status())
+  assert.deepEqual([t.done, state], [["a1"], "done"])
 })
