@@ -75,7 +75,7 @@ export const queueMutants: readonly Mutant[] = [
     ...ofJobs(
       "a job passes those of its key that are aside",
       "broker/share/kept-jobs.js",
-      "this.#filter.mayHave(name)",
+      "this.#filter.mayHave(hashOfName(name))",
       "false",
     ),
     story: withTinyBudget,

@@ -15,7 +15,7 @@ import { notBeforeOf } from "./chunk.js"
 import type { DeliveryWindow } from "./delivery-window.js"
 import type { BudgetShare } from "./job-budget.js"
 import { JobOrder } from "./job-order.js"
-import { KeyFilter } from "./key-filter.js"
+import { hashOfKey, hashOfName, KeyFilter } from "./key-filter.js"
 import type { RunningTenants } from "./running-tenants.js"
 import type { StateBatch } from "./state-client.js"
 import { endedMs } from "./stored-runs.js"
@@ -26,6 +26,7 @@ import { heldMs } from "./waiting-records.js"
 const delayedShare = 7 / 8
 /** The size of the filter, as a share of the room. A check has a second one. */
 const filterShare = 1 / 16
+const wantedBytesPerKey = 4
 /**
  * With "first", a new job that is set aside is stored with a time that is so much too early. So each later leader can
  * tell it from a job that was kept because it came while its predecessor ran.
@@ -49,6 +50,8 @@ const runningState: JobState = { deliveryCount: 1, notBeforeMs: 0 }
 
 interface Check {
   readonly names: ReadonlySet<string>
+  /** Has `names`. Most records of a long backlog are not among them, and this tells it much faster. */
+  readonly wanted: KeyFilter
   /** Gets the keys that stay aside, and then replaces the filter. */
   readonly filter: KeyFilter
 }
@@ -138,7 +141,9 @@ export class KeptJobs {
   /** Until `endCheck`, the records of these keys are set aside when they come. */
   beginCheck(names: Set<string>): void {
     for (const name of this.asked.beginRead()) if (this.#mayBeAside(name)) names.add(name)
-    this.#check = { names, filter: this.#newFilter() }
+    const wanted = new KeyFilter(names.size * wantedBytesPerKey)
+    for (const name of names) wanted.add(hashOfName(name))
+    this.#check = { names, wanted, filter: this.#newFilter() }
   }
 
   /** The next `max` ranges of unchecked records from the offset on. */
@@ -155,12 +160,15 @@ export class KeptJobs {
 
   /** For each unchecked record, in the order of the log. `isChosen` counts for a job without a key. */
   check(offset: Offset, record: RecordView | undefined, state: JobState, isChosen: boolean): void {
+    const { names, wanted, filter } = this.#check!
+    const hash = this.jobs !== undefined && record?.key ? hashOfKey(record.key) : undefined
+    if (hash !== undefined && !isChosen && !wanted.mayHave(hash)) return filter.add(hash)
     const name = this.nameOf(record)
-    if (name === undefined ? isChosen : this.#check!.names.has(name)) {
+    if (name === undefined ? isChosen : names.has(name)) {
       this.#running.delete(offset)
       this.window.unchecked.add(offset)
       this.#keep(offset, record, name, state)
-    } else if (name !== undefined) this.#check!.filter.add(name)
+    } else if (name !== undefined) filter.add(hash!)
   }
 
   /** `isComplete`: the check has got all unchecked records, not only chosen ones without a key. */
@@ -238,14 +246,15 @@ export class KeptJobs {
 
   #mayBeAside(name: string): boolean {
     if (this.#filter === undefined) return false
-    return this.#check?.names.has(name) || (this.#filter.mayHave(name) && !this.#isKnown(name))
+    return this.#check?.names.has(name) || (this.#filter.mayHave(hashOfName(name)) && !this.#isKnown(name))
   }
 
   #noteAside(name: string | undefined): void {
     if (name === undefined) return
     this.#filter ??= this.#newFilter()
-    this.#filter.add(name)
-    this.#check?.filter.add(name)
+    const hash = hashOfName(name)
+    this.#filter.add(hash)
+    this.#check?.filter.add(hash)
   }
 
   #newFilter(): KeyFilter {

@@ -37,7 +37,7 @@ interface Succession {
 }
 
 /** A longer key is known by its hash. The keys of stored outcomes depend on this. */
-const plainKeyBytesMax = 64
+export const plainKeyBytesMax = 64
 
 /** The memory of a job with this key: two entries of maps, and a text. */
 export const keyBytesOf = (name: string): number => 130 + name.length
