@@ -306,10 +306,18 @@ export class Generations {
     return found
   }
 
-  /** With priorities, the ends of the longest lanes of the worst priority come last. */
+  /**
+   * With priorities, the ends of the longest lanes of the worst priority come last. Without, the jobs that became ready
+   * last do, as in a choice. Otherwise a job could be chosen and set aside again and again.
+   */
   async #bestFirst(offsets: Offset[]): Promise<Offset[]> {
-    if (this.kept.order !== undefined) await this.#inSteps(this.kept.order.sortByTurns(offsets))
+    const { order } = this.kept
+    if (order !== undefined) return this.#inSteps(order.sortByTurns(offsets)).then(() => offsets)
+    const { waiting } = this.loaded.window
     return offsets
+      .map((offset) => ({ offset, readyMs: waiting.at(offset)?.notBeforeMs ?? 0 }))
+      .sort((a, b) => a.readyMs - b.readyMs)
+      .map(({ offset }) => offset)
   }
 
   /** Sets the last ones of these jobs aside, until the share has at most so many bytes. */

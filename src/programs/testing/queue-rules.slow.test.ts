@@ -1,6 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { QueueConfig } from "../../client/index.js"
+import type { JobHandler } from "../../client/queue/options.js"
+import { pause } from "../../core/env/waiting.js"
 import { queueSite } from "./fixtures/queue-site.js"
 
 for (const [unique, kept] of [
@@ -70,6 +72,21 @@ test("beyond the budget, jobs are replaced as within it, and the queue says that
   assert.equal(await t.take(), "a2 b2")
   await t.send("c2")
   assert.deepEqual([await t.take(), (await t.jobs()).partitions[0]!.obstacle], ["c2", null])
+})
+
+test("beyond the budget, each of many jobs that wait again and again gets its turns", async () => {
+  await using t = await queueSite({ unique: "last" }, { settings: { "ottla.queue.unique.keys.max": 5 } })
+  const runs = Array<number>(30).fill(0)
+  await t.during(t.client.producer().sendAll(runs.map((_, at) => ({ topic: "jobs", key: `${at}`, value: "" }))))
+  const { timers } = t.client.cluster.env
+  const handler: JobHandler = async ({ key }, { later }) => {
+    runs[Number(`${key}`)]!++
+    await pause(timers, 150)
+    return later(1)
+  }
+  void t.queue.run(handler, { concurrency: 4 })
+  await t.broker.clock.advance("30s")
+  assert.ok(Math.min(...runs) >= Math.max(...runs) / 4, `${runs}`)
 })
 
 test("workers share a limit per time, also through a restart, and markers do not count", async () => {
