@@ -8,6 +8,7 @@
 import { setTimeout as sleep } from "node:timers/promises"
 import { runInNewContext } from "node:vm"
 import { Client } from "../../src/client/index.js"
+import { declinedLine } from "../../src/client/queue/undecodable-jobs.js"
 import { RunningTool } from "../../verify/harness/running-tool.js"
 import { eventually, until } from "../../verify/harness/until.js"
 import type { Check } from "../check.js"
@@ -190,7 +191,10 @@ export async function expectCounts({ url, tool }: Instance, count: number): Prom
 async function sendInvalidRecords({ bootstrap, serving }: Deployment): Promise<void> {
   await using client = new Client({ bootstrap, logger: {} })
   await client.producer().sendAll(["orders", "reminders"].map((topic) => ({ topic, value: "not json" })))
-  for (const group of ["confirmations", "reminders", "statistics"]) {
+  // A queue leaves its job to other workers for 15 minutes, and stores the dead letter only then.
+  const isDeclined = () => serving.some(({ tool }) => tool.lastLines.includes(declinedLine))
+  await until("a worker of reminders has declined its job", isDeclined, { withinMs: settleMs })
+  for (const group of ["confirmations", "statistics"]) {
     const letters = client.consumer({
       topics: [`${group}.dead-letters`],
       from: "earliest",

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict"
 import { test } from "node:test"
 import type { QueueConfig } from "../../client/index.js"
+import { story } from "../../client/queue/fixtures/story.js"
 import type { JobHandler } from "../../client/queue/options.js"
-import { pause } from "../../core/env/waiting.js"
 import { queueSite } from "./fixtures/queue-site.js"
 
 for (const [unique, kept] of [
@@ -74,20 +74,27 @@ test("beyond the budget, jobs are replaced as within it, and the queue says that
   assert.deepEqual([await t.take(), (await t.jobs()).partitions[0]!.obstacle], ["c2", null])
 })
 
-test("beyond the budget, each of many jobs that wait again and again gets its turns", async () => {
-  await using t = await queueSite({ unique: "last" }, { settings: { "ottla.queue.unique.keys.max": 5 } })
-  const runs = Array<number>(30).fill(0)
-  await t.during(t.client.producer().sendAll(runs.map((_, at) => ({ topic: "jobs", key: `${at}`, value: "" }))))
-  const { timers } = t.client.cluster.env
-  const handler: JobHandler = async ({ key }, { later }) => {
-    runs[Number(`${key}`)]!++
-    await pause(timers, 150)
-    return later(1)
-  }
-  void t.queue.run(handler, { concurrency: 4 })
-  await t.broker.clock.advance("30s")
-  assert.ok(Math.min(...runs) >= Math.max(...runs) / 4, `${runs}`)
-})
+story(
+  "beyond the budget, each of many jobs that wait again and again gets its turns",
+  async (world, { sleep }) => {
+    await world.create()
+    const runs = Array<number>(25).fill(0)
+    const [producer, jobs] = [world.client.producer(), runs.map((_, at) => ({ topic: "q", key: `${at}`, value: "" }))]
+    await producer.sendAll(jobs.slice(0, -1))
+    const handler: JobHandler = async ({ key }, { later }) => {
+      runs[Number(`${key}`)]!++
+      await sleep(150)
+      return later(1)
+    }
+    void world.queue({ unique: "last" }).run(handler, { concurrency: 4 })
+    await sleep("5s")
+    await producer.send(jobs.at(-1)!)
+    runs.fill(0)
+    await sleep("20s")
+    assert.ok(Math.min(...runs) >= Math.max(...runs) / 4, `${runs}`)
+  },
+  { settings: { "ottla.queue.unique.keys.max": "5" } },
+)
 
 test("workers share a limit per time, also through a restart, and markers do not count", async () => {
   await using t = await queueSite({ limit: { jobs: 5, per: "10s" } })
