@@ -29,7 +29,7 @@ import {
   sizeOf,
   type Unit,
 } from "./runs.js"
-import { ownerOf, SpareJobs } from "./spare-jobs.js"
+import { ownerDistanceOf, SpareJobs } from "./spare-jobs.js"
 import type { StateBatch } from "./state-client.js"
 import { batchOf, endedMs, endedMsOf, joinedDeliveryCount, stored, UnstoredBatches } from "./stored-runs.js"
 import { heldMs, WaitingRecords } from "./waiting-records.js"
@@ -125,11 +125,10 @@ export class DeliveryWindow {
       const isOpen = deliveryState < stored.accepted
       if (lastOffset < this.runs.end || (isOpen && deliveryCount <= 0 && notBeforeMs <= 0)) continue
       const first = Math.max(firstOffset, this.runs.end)
-      const owner = ownerOf(batch)
+      const distance = ownerDistanceOf(batch)
       this.#extendTo(lastOffset)
-      if (owner !== undefined && this.#isUnfinished(owner)) {
-        for (let offset = first; offset <= lastOffset; offset++) this.#spares.link(owner, offset)
-        this.runs.change(first, lastOffset, (run) => this.#close(run, "passed"))
+      if (distance !== undefined) {
+        for (let offset = first; offset <= lastOffset; offset++) this.#loadSpare(offset, offset - distance)
         continue
       }
       this.runs.change(first, lastOffset, (run) => {
@@ -450,6 +449,12 @@ export class DeliveryWindow {
     const startOffset = (this.#takenStart = this.runs.start)
     const deliveryCompleteCount = Math.min(this.#finishedCount, 0x7fffffff)
     return { startOffset, deliveryCompleteCount, batches: this.#changes.takeFrom(startOffset) }
+  }
+
+  #loadSpare(offset: Offset, owner: Offset): void {
+    const isSpare = this.#isUnfinished(owner)
+    if (isSpare) this.#spares.link(owner, offset)
+    this.runs.change(offset, offset, (run) => this.#close(run, isSpare ? "passed" : "archived"))
   }
 
   #isUnfinished(offset: Offset): boolean {

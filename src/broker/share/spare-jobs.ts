@@ -23,9 +23,15 @@ const batchAt = (offset: Offset, deliveryCount: number, notBeforeMs: number): St
   notBeforeMs,
 })
 
-/** Undefined: the stored batch has no spare jobs. */
-export const ownerOf = ({ deliveryState, deliveryCount, notBeforeMs }: StateBatch): Offset | undefined =>
-  deliveryState === stored.archived && deliveryCount === 0 && notBeforeMs > 0 ? notBeforeMs - 1 : undefined
+/**
+ * The stored time is this minus the distance to the owner. So it rises when a later job becomes the owner, and the jobs
+ * of a list that is sent again are one batch.
+ */
+const distanceBase = 2 ** 40
+
+/** How far each job of the stored batch is behind its owner. Undefined: it has no spare jobs. */
+export const ownerDistanceOf = ({ deliveryState, deliveryCount, notBeforeMs }: StateBatch): number | undefined =>
+  deliveryState === stored.archived && deliveryCount === 0 && notBeforeMs > 0 ? distanceBase - notBeforeMs : undefined
 
 /** In both tables, the time of a batch is a distance between offsets. So a spare job needs about 20 bytes at most. */
 export class SpareJobs {
@@ -39,7 +45,7 @@ export class SpareJobs {
   /** Adds and stores the newest spare job of an owner. False: the owner has no room. */
   add(owner: Offset, offset: Offset): boolean {
     const isAdded = this.link(owner, offset)
-    if (isAdded) this.changes.add(batchAt(offset, 0, owner + 1))
+    if (isAdded) this.changes.add(batchAt(offset, 0, distanceBase - (offset - owner)))
     return isAdded
   }
 
