@@ -162,7 +162,7 @@ export class KeptJobs {
   check(offset: Offset, record: RecordView | undefined, state: JobState, isChosen: boolean): void {
     const { names, wanted, filter } = this.#check!
     const hash = this.jobs !== undefined && record?.key ? hashOfKey(record.key) : undefined
-    if (hash !== undefined && !isChosen && !wanted.mayHave(hash)) return filter.add(hash)
+    if (hash !== undefined && !isChosen && !wanted.mayHave(hash)) return void filter.add(hash)
     const name = this.nameOf(record)
     if (name === undefined ? isChosen : names.has(name)) {
       this.#running.delete(offset)
