@@ -181,7 +181,8 @@ export class Handlers {
 
   #beginSpan(call: Call): Call["operation"] {
     const { tracing, group } = this.options
-    if (tracing?.look()) call.operation = tracing.begin([call.record], group)
+    if (tracing?.look()) call.operation = tracing.begin([call.record, ...(call.following ?? [])], group)
+    call.operation?.note("ottla.attempt", call.attempt)
     return call.operation
   }
 

@@ -58,8 +58,9 @@ export class Attempt {
     private readonly call: Call,
     private readonly positions: Positions | undefined,
     private readonly work: Work,
+    ownIds: readonly string[] | undefined,
   ) {
-    this.#claim = new Claim(call)
+    this.#claim = new Claim(call, ownIds)
   }
 
   async run(): Promise<void> {

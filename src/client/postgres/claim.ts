@@ -2,7 +2,7 @@
 import type { Call } from "../handlers/call.js"
 import { type Database, rowsOf } from "./database.js"
 import { incarnationSql, type Move, moveSql } from "./position-rows.js"
-import { eventId, recordIds } from "./record-ids.js"
+import { eventId, ownId, recordIds } from "./record-ids.js"
 import { durably, type Names } from "./tables.js"
 import { memberLock, ownTransactionSql } from "./terminate.js"
 import { ownBackendSql } from "./watch.js"
@@ -47,13 +47,16 @@ export class Claim {
   readonly lock: string
   readonly #member: readonly string[]
 
-  constructor(call: Call) {
+  /** `ownIds`: the program's id of each record. The other ids stay, so that a deployment can add or remove them. */
+  constructor(call: Call, ownIds: readonly string[] | undefined) {
     const { run, topicId, record, following = [] } = call
     this.#member = memberLock(call)
     const records = [record, ...following].map((each) => ({ group: run.group, topicId, record: each }))
     const places = records.map(recordIds)
     this.lock = `{${places[0]}}`
-    this.ids = places.map((ids, at) => ids.concat(eventId(records[at]!) ?? []))
+    this.ids = places.map((ids, at) =>
+      ids.concat(eventId(records[at]!) ?? [], ownIds ? ownId(records[at]!, ownIds[at]!) : []),
+    )
   }
 
   /** Undefined: another transaction has one of the locks. Errors: those of the driver. */

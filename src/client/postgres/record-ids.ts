@@ -43,3 +43,10 @@ export function eventId({ group, record }: ReadRecord): string | undefined {
       .slice(0, 32)
   )
 }
+
+/** Returns the id of a record with the program's own id. The content is no part of it, because a retry may change it. */
+export const ownId = ({ group, record }: ReadRecord, id: string): string =>
+  createHash("sha256")
+    .update(JSON.stringify([group, record.topic, id]))
+    .digest("hex")
+    .slice(0, 32)

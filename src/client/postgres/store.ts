@@ -18,7 +18,7 @@ import {
 } from "./database.js"
 import { driverOf } from "./driver.js"
 import { Layouts } from "./layout.js"
-import { Once, type OnceHandler } from "./once.js"
+import { type IdOf, Once, type OnceHandler } from "./once.js"
 import { type Outbox, TransactionOutbox } from "./outbox.js"
 import { OutboxRelay, type Relay } from "./relay.js"
 import { clusterOf } from "./relay-cluster.js"
@@ -46,6 +46,14 @@ export interface WrapOptions<Connection, Tx> extends PostgresOptions {
   readonly wrap: (connection: Connection) => Tx
 }
 
+export interface OnceOptions<R> {
+  /**
+   * Returns the event's own id, so that an event that was sent twice counts once. It must be unique in its topic.
+   * Default: only repeats of the same record are skipped.
+   */
+  readonly id?: IdOf<R> | undefined
+}
+
 export interface PostgresStore<Tx> {
   /**
    * Creates the tables, or adds what they lack. Any number of instances may call it at the same time.
@@ -63,11 +71,12 @@ export interface PostgresStore<Tx> {
   /** Wraps a handler for the `run` of a consumer or queue, so that its writes to `tx` count once for each record. */
   once<R = ConsumerRecord, Context extends HandlerContext = HandlerContext, Result = unknown>(
     handler: OnceHandler<R, Tx, Context, Result>,
+    options?: OnceOptions<R>,
   ): (record: R, context: Context) => Promise<Result>
   /** Like `once` for a consumer, with up to `max` records of a partition in each transaction. Default: 500. */
   onceInBatches<R = ConsumerRecord>(
     handler: OnceHandler<R[], Tx>,
-    options?: { readonly max?: number | undefined },
+    options?: OnceOptions<R> & { readonly max?: number | undefined },
   ): (record: R, context: HandlerContext) => Promise<void>
 }
 
@@ -134,10 +143,14 @@ export function postgres(
     },
     relay: () => new OutboxRelay(client, relayTables),
     moveRelay: async () => relayTables.move(await clusterOf(client)),
-    once: (handler) => once.forRecords(handler),
+    once(handler, given = {}) {
+      refuseUnknownOptions("once", given, { id: true })
+      return once.forRecords(handler, given.id)
+    },
     onceInBatches(handler, batches = {}) {
-      refuseUnknownOptions("onceInBatches", batches, { max: true })
-      return once.forBatches(handler, limitOption("max", batches.max, batchRecords.usual, 1, batchRecords.max))
+      refuseUnknownOptions("onceInBatches", batches, { max: true, id: true })
+      const max = limitOption("max", batches.max, batchRecords.usual, 1, batchRecords.max)
+      return once.forBatches(handler, max, batches.id)
     },
   }
 }

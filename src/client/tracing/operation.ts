@@ -96,7 +96,12 @@ export class Operation {
   /** `offset` is negative if it is not known. */
   at(partition: number, offset: number): void {
     this.#set("messaging.destination.partition.id", String(partition))
-    if (offset >= 0) this.#span?.setAttribute("messaging.kafka.offset", offset)
+    if (offset >= 0) this.note("messaging.kafka.offset", offset)
+  }
+
+  /** Sets an attribute of the span, and not of the metrics. */
+  note(name: string, value: number): void {
+    this.#span?.setAttribute(name, value)
   }
 
   /** The message of a codec may quote a key or a value, so it is omitted. */

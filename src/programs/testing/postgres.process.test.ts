@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from "node:timers/promises"
 import type { Transaction } from "@electric-sql/pglite"
 import { type ConsumerRecord, type GroupConsumer, json, string, topic } from "../../client/index.js"
 import { postgres, tablesSql } from "../../client/postgres/index.js"
-import { recordIds } from "../../client/postgres/record-ids.js"
+import { ownId, recordIds } from "../../client/postgres/record-ids.js"
 import { deferred } from "../../core/env/waiting.js"
 import { committed, postgresSite, startDatabase } from "./fixtures/postgres-site.js"
 
@@ -16,6 +16,8 @@ const effect = ({ value }: ConsumerRecord, tx: Transaction) =>
 const reader = { group: "g", topics: ["a"], from: "earliest" } as const
 const oneAttempt = { retry: { attempts: 1 }, deadLetterTopic: "g.dead-letters" }
 const long = { timeout: "1m" }
+const sentTwice = ["1", "2", "1 again", "2 again"].map((value) => ({ key: value[0]!, value }))
+const keyAsId = ({ key }: ConsumerRecord): string => key?.toString() ?? ""
 const away = () => Promise.reject(new Error("the connection has ended"))
 
 test("a record is published if and only if its transaction commits, also while the brokers are away", async () => {
@@ -180,6 +182,19 @@ for (const kind of ["consumer", "queue"] as const) {
     assert.deepEqual([await t.effects(), await t.client.deadLetters({ group: "g" }).count()], [["1"], 0])
   })
 
+  test(`with its own id, an event that is sent twice to a ${kind} counts once, and one without an id fails`, async () => {
+    await using t = await postgresSite(db)
+    await t.broker.produce("a", ...sentTwice, { value: "no id" })
+    void readerOf(t).run(t.store.once(effect, { id: keyAsId }), oneAttempt)
+    await t.broker.until.groupLag("g", 0, long)
+    assert.deepEqual((await t.effects()).map((name) => `${name}`[0]).sort(), ["1", "2"])
+    const letters = await t.client.deadLetters({ group: "g" }).peek()
+    assert.deepEqual(
+      letters.map(({ record }) => `${record.value}`),
+      ["no id"],
+    )
+  })
+
   test(`a redrive to a ${kind} repeats no effect, and a swallowed error of a statement is a failure`, async () => {
     await using t = await postgresSite(db)
     let isBroken = true
@@ -214,6 +229,20 @@ for (const kind of ["consumer", "queue"] as const) {
     )
   })
 }
+
+test("a batch has the first record of each id, also of an id from an earlier batch", async () => {
+  await using t = await postgresSite(db)
+  const batches: string[] = []
+  const handler = (records: ConsumerRecord[]) => batches.push(records.map(({ value }) => value).join())
+  await t.broker.produce("a", ...sentTwice)
+  void t.client.consumer(reader).run(t.store.onceInBatches(handler, { id: keyAsId }))
+  await t.broker.until.groupLag("g", 0, long)
+  await t.broker.produce("a", sentTwice[0]!, { key: "3", value: "3" })
+  await t.broker.until.groupLag("g", 0, long)
+  assert.equal(batches.join(), "1,2,3")
+  for (const options of [{ id: "id" }, { ids: keyAsId }])
+    assert.throws(() => t.store.once(effect, options as never), { name: "ConfigError" })
+})
 
 test("once skips aborted and repeated records, but not those of another group or a new topic", async () => {
   await using t = await postgresSite(db)
@@ -288,6 +317,7 @@ test("the tables of a migration are accepted, and those of a newer version are r
 test("the id of a record is that of version 1 of the tables", () => {
   const record = { topic: "a", partition: 1, offset: 2n, timestamp: 3, key: null, value: Buffer.from("v"), headers: [] }
   assert.deepEqual(recordIds({ group: "g", topicId: "id", record }), ["ab5e2d005d9d999a7e37394169d34051"])
+  assert.equal(ownId({ group: "g", topicId: "id", record }, "7"), "62a6693082fde653def7a773c369b88a")
 })
 
 test("a run that would read aborted records ends before once has an effect", async () => {

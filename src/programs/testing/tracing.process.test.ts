@@ -15,8 +15,10 @@ import { InMemorySpanExporter, type ReadableSpan, SimpleSpanProcessor, TracerPro
 import { hangMs } from "../../../verify/harness/until.js"
 import { Client, type ConsumerRecord, json, string, topic } from "../../client/index.js"
 import { Kafka } from "../../client/kafkajs/index.js"
+import { postgres } from "../../client/postgres/index.js"
 import { topology } from "../../streams/index.js"
 import { copy, wordCount } from "../../streams/runtime/fixtures/topologies.js"
+import { postgresSite, startDatabase } from "./fixtures/postgres-site.js"
 import { createBroker } from "./index.js"
 
 function startSdk() {
@@ -195,6 +197,24 @@ test("a record that cannot be decoded has a failed span in its trace, which does
     spans.map((span) => [sdk.pathTo(span)[0], span.status.code, span.status.message]),
     Array(spans.length).fill(["send t", SpanStatusCode.ERROR, undefined]),
   )
+})
+
+test("the span of a batch of once has links to all its records, the attempt, and the number of skipped ones", async () => {
+  await using sdk = startSdk()
+  await using db = await startDatabase()
+  await using t = await postgresSite(db)
+  await t.client.producer().sendAll(["1", "2", "1"].map((value) => ({ topic: "a", value })))
+  const lines: string[] = []
+  const client = t.broker.client({ logger: { info: (line) => void lines.push(line) } })
+  const handler = postgres(client, db).onceInBatches(() => {}, { id: ({ value }) => `${value}` })
+  void client.consumer({ group: "g", topics: ["a"], from: "earliest" }).run(handler)
+  await t.broker.until.groupLag("g", 0, { timeout: "1m" })
+  const spans = sdk.named("process a")
+  const linked = spans.flatMap(({ links }) => links.map(({ context }) => context.spanId))
+  assert.deepEqual(linked, sdk.named("send a").map(idOf))
+  const { attributes } = spans.at(-1)!
+  assert.deepEqual([attributes["ottla.attempt"], attributes["ottla.once.skipped"]], [1, 1])
+  assert.equal(lines.filter((line) => line.startsWith("once has skipped")).length, 1)
 })
 
 test("a record that the producer refuses at once has a failed span", async () => {
