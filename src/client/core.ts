@@ -72,6 +72,7 @@ import { Tracing } from "./tracing/tracing.js"
 import type { Renewable } from "./options/renewable.js"
 import { refuseUnknownOptions } from "./options/unknown-options.js"
 import { optionNames } from "./options/option-names.js"
+import { timeMs } from "./options/time.js"
 
 /** Pauses and timeouts of 0 are accepted, but must not lead to a busy loop. */
 const atLeastOne = (value: number): number => Math.max(1, value)
@@ -372,7 +373,7 @@ export class ClientCore implements AsyncDisposable {
   #readingOptions(config: ConsumerConfig): FetcherOptions & { readonly from: Reset; readonly maxBlockMs: number } {
     const until = untilOption(config.until)
     const { from = until === undefined ? "latest" : "earliest" } = config
-    if (from !== "earliest" && from !== "latest" && !(typeof from === "object" && from?.timestamp >= 0))
+    if (from !== "earliest" && from !== "latest" && !(typeof from === "object" && timeMs(from?.timestamp) >= 0))
       throw new ConfigError(
         `from: ${inspect(from)} is neither "earliest", "latest" nor { timestamp }. To start at an offset, call seek`,
       )

@@ -185,6 +185,7 @@ export { PositionError, type PositionReason } from "./follow/position-error.js"
 export { type NodeResponse, serverSentEvents, type ServerSentEventsOptions } from "./follow/server-sent-events.js"
 export type { HandlerContext, RecordHandler } from "./handlers/call.js"
 export type { Duration } from "./options/duration.js"
+export type { Time } from "./options/time.js"
 export type { BatchEvent, RequestEvent, SendEvent } from "./tracing/observer.js"
 export type {
   AdminConfig,

@@ -1,6 +1,7 @@
 /** Declares the records that a program sends. */
 import type { Duration } from "./options/duration.js"
 import type { Bytes, Headers } from "./record.js"
+import type { Time } from "./options/time.js"
 
 export interface ProducerRecord {
   readonly topic: string
@@ -13,10 +14,10 @@ export interface ProducerRecord {
    * turn, about 16 KiB or one batch to each.
    */
   readonly partition?: number
-  /** Milliseconds since 1970. Default: now. */
-  readonly timestamp?: number
-  /** Queues do not get the record before this time, in milliseconds since 1970. Consumers get it at once. */
-  readonly notBefore?: number | Date | undefined
+  /** Milliseconds since 1970, a `Date` or a `Temporal.Instant`. Default: now. */
+  readonly timestamp?: Time
+  /** Queues do not get the record before this time. Consumers get it at once. */
+  readonly notBefore?: Time | undefined
   /** Like `notBefore`, counted from now: "10m", or milliseconds. */
   readonly delay?: Duration | undefined
   /** In a queue with `priorities`, jobs with lower numbers start first. Default: 0. */

@@ -18,13 +18,14 @@ import {
 } from "../cluster/routing.js"
 import { ConfigError } from "../errors.js"
 import { isNameIn, isTime, namesOf, refuseWrongOffset, timeForm, wrongValue } from "../options/wrong-values.js"
+import { type Time, timeMs } from "../options/time.js"
 
 /**
  * "earliest": the first record. "latest": the end of the partition, after the last record. "maxTimestamp": the record
  * with the latest timestamp. "earliestLocal": the first record that is not only in tiered storage. "latestTiered": the
  * last record in tiered storage. A timestamp: the first record that is not older.
  */
-export type OffsetAt = keyof typeof specials | { readonly timestamp: number }
+export type OffsetAt = keyof typeof specials | { readonly timestamp: Time }
 
 export interface OffsetQuery extends TopicPartition {
   /** Default: "latest". */
@@ -71,7 +72,7 @@ export async function findOffsets(
   const searches = all.flatMap((each, index) => {
     const { topic, partition, at } = queries[index]!
     if (each.error !== undefined || typeof at !== "object") return []
-    return { index, topic, partition, sinceMs: at.timestamp, listed: { ...each, offset: Number(each.offset) } }
+    return { index, topic, partition, sinceMs: timeMs(at.timestamp), listed: { ...each, offset: Number(each.offset) } }
   })
   for (const [at, { value, error }] of (
     await firstRecordsSince(routing, searches, { ...options, passesAborted })
@@ -110,7 +111,7 @@ export async function listOffsetsWithMarkers(
                 name,
                 partitions: partitions.map(({ partition, at = "latest" }) => ({
                   partitionIndex: partition,
-                  timestamp: typeof at === "string" ? specials[at] : at.timestamp,
+                  timestamp: typeof at === "string" ? specials[at] : timeMs(at.timestamp),
                 })),
               })),
               timeoutMs: routing.leftMs(call),

@@ -51,7 +51,7 @@ export interface FetcherOptions {
   /** `resetTo` also applies if the next record was deleted. Otherwise reading continues at the oldest one. */
   readonly resetsAsKafka?: boolean
   /** Where reading ends. Undefined: it does not end. */
-  readonly until?: Until | undefined
+  readonly until?: Until<number> | undefined
   /** With committed records, reading ends before the first open transaction. Otherwise it waits for that. */
   readonly endsAtOpenTransaction?: boolean
   /** A reader with a group leaves out what a redrive has appended for another one. */

@@ -27,6 +27,7 @@ import { type Abortable, onlySignal } from "../abort.js"
 import { type OptionNames, refuseUnknownOptions } from "../options/unknown-options.js"
 import { TransactionWait } from "./transaction-wait.js"
 import { checkedTime, type Reset } from "../options/options.js"
+import type { Time } from "../options/time.js"
 
 export interface TopicPartition {
   readonly topic: string
@@ -497,7 +498,7 @@ export abstract class RecordReader<R = ConsumerRecord> implements AsyncDisposabl
   }
 
   /** Continues reading at this position. Records that were read ahead are dropped. */
-  seek(topic: string, partition: number, to: bigint | Reset): void {
+  seek(topic: string, partition: number, to: bigint | Reset<Time>): void {
     this.#seek(this.positionOf(topic, partition), typeof to === "bigint" ? to : checkedTime("seek", to))
   }
 

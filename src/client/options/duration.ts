@@ -1,26 +1,45 @@
-/** Checks the durations of options, such as "8 days", "1h 30m" or "250 ms". A number means milliseconds. */
+/** Reads the durations that a program gives: milliseconds, a text such as "1h 30m", or a `Temporal.Duration`. */
+import { inspect } from "node:util"
 import { durationMs as textDurationMs } from "../../core/base/units.js"
 import { ConfigError, optionError } from "../errors.js"
 
-export type Duration = number | string
+/** `Temporal.Duration`, for projects whose types lack Temporal. */
+interface TemporalDuration {
+  readonly [Symbol.toStringTag]: "Temporal.Duration"
+  readonly years: number
+  readonly months: number
+  readonly weeks: number
+  total(unit: "milliseconds"): number
+}
+
+export type Duration = number | string | TemporalDuration
 
 /** 100 years: no retention time is longer, and the sum of two durations is still exact. */
 const durationMsMax = 100 * 365 * 86_400_000
 
+/** NaN: it is no duration. Temporal gives weeks, months and years no fixed length. */
+function msOf(duration: Duration): number {
+  if (typeof duration === "number") return duration
+  if (typeof duration === "string") return textDurationMs(duration.toLowerCase()) ?? Number.NaN
+  if (duration?.[Symbol.toStringTag] !== "Temporal.Duration") return Number.NaN
+  return duration.years || duration.months || duration.weeks ? Number.NaN : duration.total("milliseconds")
+}
+
 /** Returns milliseconds. Errors: ConfigError. */
 export function durationMs(duration: Duration): number {
-  const ms = typeof duration === "number" ? duration : (textDurationMs(duration.toLowerCase()) ?? Number.NaN)
+  const ms = msOf(duration)
   if (Number.isFinite(ms) && ms >= 0 && ms <= durationMsMax) return ms
+  const given = typeof duration === "number" ? inspect(duration) : JSON.stringify(String(duration))
   throw new ConfigError(
-    `${JSON.stringify(duration)} is not a duration: write milliseconds as a number, or text such as "8 days", "1h 30m", "250 ms"`,
+    `${given} is not a duration: write milliseconds as a number, text such as "8 days", "1h 30m", "250 ms", or a Temporal.Duration without weeks, months and years`,
   )
 }
 
-/** Returns whole milliseconds for a text. The caller checks the range of a number. Errors: ConfigError. */
+/** Returns whole milliseconds, unless it is a number, whose range the caller checks. Errors: ConfigError. */
 export function optionMs(name: string, value: Duration): number {
   if (typeof value === "number") return value
   try {
-    return Math.round(durationMs(String(value)))
+    return Math.round(durationMs(value))
   } catch (error) {
     throw optionError(name, (error as Error).message)
   }

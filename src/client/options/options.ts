@@ -9,6 +9,7 @@ import { ConfigError, optionError } from "../errors.js"
 import type { SecurityOptions } from "./security-options.js"
 import { type Duration, optionMs } from "./duration.js"
 import type { ReadTopic } from "./read-topics.js"
+import { type Time, timeMs } from "./time.js"
 import { problemOfTimeUnit } from "./time-unit.js"
 import { isTime, timeForm, wrongValue } from "./wrong-values.js"
 
@@ -92,10 +93,10 @@ export interface TransactionalProducerConfig extends Omit<ProducerConfig, "acks"
 }
 
 /** Where reading starts if there is no offset yet. */
-export type Reset = "earliest" | "latest" | { readonly timestamp: number }
+export type Reset<T extends Time = number> = "earliest" | "latest" | { readonly timestamp: T }
 
 /** Reading ends before the first record with this time or offset, and at the latest at the present end. */
-export type Until = "latest" | { readonly timestamp: number } | { readonly offset: bigint }
+export type Until<T extends Time = Time> = "latest" | { readonly timestamp: T } | { readonly offset: bigint }
 
 export interface ConsumerConfig<T extends ReadTopic = string> {
   /** Names or typed topics. The records of a typed topic are decoded. Partitions that are added later are read too. */
@@ -106,7 +107,7 @@ export interface ConsumerConfig<T extends ReadTopic = string> {
    * Where reading starts. A timestamp selects the first record that is not older. Default: "latest", and with `until`
    * "earliest".
    */
-  readonly from?: Reset
+  readonly from?: Reset<Time>
   /**
    * Where reading ends in each partition: before the first record with this offset or that is not older than this
    * timestamp, and at the latest at the present end ("latest"). Default: reading does not end.
@@ -137,7 +138,7 @@ export interface ConsumerConfig<T extends ReadTopic = string> {
 
 /** Options of a consumer with `group`. Such a consumer reads whole topics, and must have `from` or `until`. */
 export type ConsumerGroupConfig<T extends ReadTopic = string> = GroupOptions<T> &
-  ({ readonly until: Until } | { readonly from: Reset })
+  ({ readonly until: Until } | { readonly from: Reset<Time> })
 
 export interface GroupOptions<T extends ReadTopic = string> extends Omit<ConsumerConfig, "partitions" | "topics"> {
   /** The members of a group share the partitions, and continue at its committed offsets. */
@@ -145,7 +146,7 @@ export interface GroupOptions<T extends ReadTopic = string> extends Omit<Consume
   /** Names or typed topics. The records of a typed topic are decoded. Partitions that are added later are read too. */
   readonly topics: readonly T[]
   /** Where reading starts in partitions without a committed offset. Required, except with `until`. */
-  readonly from?: Reset
+  readonly from?: Reset<Time>
   /**
    * Takes a record at once although its `delay` has not ended. Default: false, and a new group fails at such a record.
    * Only a queue waits for delays.
@@ -286,7 +287,7 @@ export function durationOption(
  * Refuses what is no position, and seconds and microseconds, with which a reader would get all records or none. Errors:
  * ConfigError.
  */
-export function checkedTime<T extends Reset>(name: "from" | "until" | "seek", place: T): T {
+export function checkedTime(name: "from" | "seek", place: Reset<Time>): Reset {
   if (place === "earliest" || place === "latest") return place
   if (!isTime(place))
     throw wrongValue(name, place, [
@@ -295,19 +296,23 @@ export function checkedTime<T extends Reset>(name: "from" | "until" | "seek", pl
       '"latest"',
       timeForm,
     ])
-  const problem = problemOfTimeUnit(name, place.timestamp)
+  return inMilliseconds(name, timeMs(place.timestamp))
+}
+
+function inMilliseconds(name: string, timestamp: number): { readonly timestamp: number } {
+  const problem = problemOfTimeUnit(name, timestamp)
   if (problem !== undefined) throw new ConfigError(problem)
-  return place
+  return { timestamp }
 }
 
 /** Errors: ConfigError. */
-export function untilOption(until: Until | undefined): Until | undefined {
+export function untilOption(until: Until | undefined): Until<number> | undefined {
   if (until === undefined || until === "latest") return until
   const { timestamp, offset } = Object(until) as { timestamp?: unknown; offset?: unknown }
-  if (offset === undefined && Number.isInteger(timestamp) && (timestamp as number) >= 0)
-    return checkedTime("until", { timestamp: timestamp as number })
+  const ms = timeMs(timestamp)
+  if (offset === undefined && Number.isInteger(ms) && ms >= 0) return inMilliseconds("until", ms)
   if (timestamp === undefined && typeof offset === "bigint" && offset >= 0n) return { offset }
-  throw new ConfigError('until: use "latest", { timestamp } with milliseconds since 1970, or { offset } with a bigint')
+  throw new ConfigError(`until: use "latest", { offset } with a bigint, or ${timeForm}`)
 }
 
 export function compressionOption(value: string | undefined): CompressionType {

@@ -1,12 +1,13 @@
 /** Refuses values that a request would encode as 0. The compiler does not check JavaScript or `any`. */
 import { inspect } from "node:util"
 import { ConfigError } from "../errors.js"
+import { type Time, timeForms, timeMs } from "./time.js"
 
-/** Whether this is `{ timestamp }` with a number. */
-export const isTime = (place: unknown): place is { readonly timestamp: number } =>
-  Number.isFinite((place as { readonly timestamp?: unknown } | null | undefined)?.timestamp)
+/** Whether this is `{ timestamp }` with a time. */
+export const isTime = (place: unknown): place is { readonly timestamp: Time } =>
+  Number.isFinite(timeMs((place as { readonly timestamp?: unknown } | null | undefined)?.timestamp))
 
-export const timeForm = "{ timestamp } with milliseconds since 1970"
+export const timeForm: string = `{ timestamp } with ${timeForms}`
 
 /** `forms`: what the option can be. */
 export const wrongValue = (name: string, value: unknown, forms: readonly string[]): ConfigError =>

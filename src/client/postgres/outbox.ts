@@ -15,6 +15,7 @@ import type { Layouts } from "./layout.js"
 import type { Names } from "./tables.js"
 import type { Transaction } from "./transactions.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
+import { timeMs } from "../options/time.js"
 
 /** Takes the place of a producer, also for typed topics. */
 export interface Outbox {
@@ -112,7 +113,8 @@ export class TransactionOutbox implements Outbox {
   async #insert(given: ProducerRecord, reserved: Target | undefined): Promise<RecordMetadata> {
     const nowMs = Math.floor(this.client.cluster.env.clock.wallMs())
     const record = hasJobFields(given) ? withJobHeaders(given, nowMs) : given
-    const { topic, partition, key, value, timestamp = nowMs, notBefore } = record
+    const { topic, partition, key, value, notBefore } = record
+    const timestamp = timeMs(record.timestamp ?? nowMs)
     const headers = JSON.stringify(this.#headersOf(record, timestamp).map((each) => [each.key, base64(each.value)]))
     const fields = [topic, partition, base64(key), base64(value), headers, timestamp, notBefore]
     const found = reserved ?? this.#target()

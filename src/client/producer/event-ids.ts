@@ -11,6 +11,7 @@ import { type Bytes, type ConsumerRecord, type Header, listOf } from "../record.
 import { Base64Value } from "./base64-value.js"
 import type { ProducerRecord } from "../producer-record.js"
 import { detailsOf } from "./record-problems.js"
+import { timeMs } from "../options/time.js"
 
 const idLength = 22
 const checksumLength = 11
@@ -78,7 +79,10 @@ export function asNewEvent(record: ProducerRecord): ProducerRecord {
   const list = listOf(headers)
   if (!list.some((each) => each.key === eventIdHeader)) return record
   const bytes = value instanceof Base64Value ? Buffer.from(value.text, "base64") : value
-  if (eventIdOf({ topic, key, value: bytes, timestamp: record.timestamp }, list) === undefined) return record
+  if (
+    eventIdOf({ topic, key, value: bytes, timestamp: record.timestamp && timeMs(record.timestamp) }, list) === undefined
+  )
+    return record
   return { ...detailsOf(record), topic, key, value, headers: withoutEventId(list) } as ProducerRecord
 }
 

@@ -5,6 +5,7 @@ import { notBeforeHeader } from "../../core/protocol/not-before.js"
 import { durationMs } from "../options/duration.js"
 import type { ProducerRecord } from "../producer-record.js"
 import { listOf } from "../record.js"
+import { timeForms, timeMs } from "../options/time.js"
 
 export const isDelayed = ({ notBefore, delay }: ProducerRecord): boolean =>
   notBefore !== undefined || delay !== undefined
@@ -27,15 +28,13 @@ export function problemOfJobFields(record: ProducerRecord): string | undefined {
 function problemOfDelay({ notBefore, delay }: ProducerRecord): string | undefined {
   if (notBefore !== undefined && delay !== undefined) return "delay: a record has either delay or notBefore"
   if (delay === undefined) {
-    const ms = typeof notBefore === "string" || notBefore === null ? Number.NaN : Number(notBefore)
-    if (ms >= 0) return undefined
-    return `notBefore: ${String(notBefore)} is neither a Date nor a number of milliseconds since 1970`
+    return timeMs(notBefore) >= 0 ? undefined : `notBefore: ${String(notBefore)} is not a time. Give ${timeForms}`
   }
   try {
     durationMs(delay)
     return undefined
-  } catch {
-    return `delay: ${typeof delay === "string" ? JSON.stringify(delay) : String(delay)} is neither a number of milliseconds nor a text with a unit, such as "10m"`
+  } catch (error) {
+    return `delay: ${(error as Error).message}`
   }
 }
 
@@ -43,7 +42,7 @@ export function withJobHeaders(record: ProducerRecord, nowMs: number): ProducerR
   // The fields may be getters of a class, which a spread would omit.
   const { topic, key, value, partition, timestamp, delay, priority, tenant } = record
   const notBefore = isDelayed(record)
-    ? Math.ceil(delay === undefined ? Number(record.notBefore) : nowMs + durationMs(delay))
+    ? Math.ceil(delay === undefined ? timeMs(record.notBefore) : nowMs + durationMs(delay))
     : undefined
   const own = [
     { key: notBeforeHeader, value: notBefore?.toString() },

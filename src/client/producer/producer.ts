@@ -44,6 +44,7 @@ import { TracedDelivery } from "./traced-delivery.js"
 import { refuseUnknownOptions, unknownOptionIn } from "../options/unknown-options.js"
 import { snapshotOfRecord } from "./snapshot.js"
 import type { ProducerRecord } from "../producer-record.js"
+import { timeMs } from "../options/time.js"
 
 /** The key of a field of records that is not exported from the package. */
 export const partitioner: unique symbol = Symbol("partitioner")
@@ -370,7 +371,7 @@ export class Producer implements AsyncDisposable {
       return true
     }
     const queue = this.#queues.getOrAdd(record.topic, partition)
-    const timestamp = record.timestamp ?? this.env.clock.wallMs()
+    const timestamp = timeMs(record.timestamp ?? this.env.clock.wallMs())
     const { open } = queue
     if (open !== undefined) {
       if (open.append(key, value, headers, timestamp, delivery)) {

@@ -8,6 +8,7 @@ import { Base64Value } from "./base64-value.js"
 import { hasJobFields, problemOfJobFields } from "./job-fields.js"
 import { anyTime, type AnyTimeRecord, type ProducerRecord } from "../producer-record.js"
 import { isUnicode } from "../../core/schema/typed/inputs.js"
+import { timeForms, timeMs } from "../options/time.js"
 
 /** Returns a message that names the field and its allowed values. Undefined: the record is valid. */
 export function problemOf(record: AnyTimeRecord): string | undefined {
@@ -21,8 +22,8 @@ export function problemOf(record: AnyTimeRecord): string | undefined {
   if (typeof value === "string" && !isUnicode(value)) return `value: ${halfOfPair}`
   if (partition !== undefined && !(Number.isInteger(partition) && partition >= 0))
     return `partition: ${String(partition)} is not a partition number. The first partition is 0`
-  if (timestamp !== undefined && !(Number.isSafeInteger(timestamp) && timestamp >= 0))
-    return `timestamp: ${String(timestamp)} is not a number of milliseconds since 1970`
+  if (timestamp !== undefined && !(Number.isSafeInteger(timeMs(timestamp)) && timeMs(timestamp) >= 0))
+    return `timestamp: ${String(timestamp)} is not a time. Give ${timeForms}`
   const problem = (hasJobFields(record) ? problemOfJobFields(record) : undefined) ?? problemOfUnits(record)
   return problem ?? (headers === undefined ? undefined : problemOfHeaders(headers))
 }
@@ -39,8 +40,8 @@ function problemOfUnits(record: AnyTimeRecord): string | undefined {
   if (typeof delay === "number" && delay >= delayMsMax) return `delay: ${delay} looks like a time. Give it as notBefore`
   if (typeof notBefore === "number" && notBefore >= durationMsMin && notBefore < secondsMin)
     return `notBefore: ${notBefore} looks like a duration. Give it as delay`
-  const problem = timestamp === undefined ? undefined : problemOfTimeUnit("timestamp", timestamp)
-  return problem ?? (notBefore === undefined ? undefined : problemOfTimeUnit("notBefore", Number(notBefore)))
+  const problem = timestamp === undefined ? undefined : problemOfTimeUnit("timestamp", timeMs(timestamp))
+  return problem ?? (notBefore === undefined ? undefined : problemOfTimeUnit("notBefore", timeMs(notBefore)))
 }
 
 /** Refuses what is not a record, an unknown field, and a missing value. A field that is undefined counts as absent. */

@@ -76,7 +76,7 @@ test("an invalid duration is refused, and the error shows valid ones", async () 
   for (const wrong of ["8 moons", "", -1, Number.NaN, "days"])
     await assert.rejects(
       broker.clock.advance(wrong),
-      /is not a duration: write milliseconds as a number, or text such as "8 days"/,
+      /is not a duration: write milliseconds as a number, text such as "8 days"/,
     )
   await broker.clock.advance("1h 30m")
 })

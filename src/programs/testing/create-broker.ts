@@ -32,6 +32,7 @@ import { putObjects } from "./stored-objects.js"
 import { type PortTls, TcpPort } from "./tcp-port.js"
 import { type OptionNames, refuseUnknownOptions } from "../../client/options/unknown-options.js"
 import { loadBalancer } from "../node/parts/balancer.js"
+import { type Time, timeMs } from "../../client/options/time.js"
 
 export interface BrokerOptions extends SecurityOptions {
   /**
@@ -62,7 +63,7 @@ export interface BrokerOptions extends SecurityOptions {
    */
   readonly clock?: "real" | "manual"
   /** The time at which the clock starts, for tests with schedules. Default: the real time. */
-  readonly now?: Date
+  readonly now?: Time
 }
 
 /**
@@ -89,7 +90,7 @@ export async function createBroker(options: BrokerOptions, real: RealWorld, stat
   if ((options.brokers ?? 1) > 1) await loadBalancer()
   const openRegistry = options.registry ? await (await import("./registry.js")).loadRegistry() : undefined
   const hasRealWork = storage !== "memory" || port !== false || hasHttp
-  const wallMs = state?.wallMs ?? options.now?.getTime() ?? real.wallMs()
+  const wallMs = state?.wallMs ?? (options.now === undefined ? real.wallMs() : timeMs(options.now))
   const world = quietWorld(seed, wallMs, (line) => live.warnings.logged(line))
   const store = settings["rsm.config.storage.root"]
   if (store !== undefined) Object.assign(world.objects.bucket(store).faults, instantStore)
@@ -274,7 +275,7 @@ function check(options: BrokerOptions): void {
   if (options.tls && options.port === false) fail("tls: it needs a port; leave port out")
   if (brokers !== 1 && brokers !== 3) fail(`brokers: ${String(brokers)} is not supported; write 1 or 3`)
   if (clock !== "real" && clock !== "manual") fail(`clock: ${String(clock)} is not supported; write "real" or "manual"`)
-  if (options.now !== undefined && !(options.now?.getTime?.() > 0)) fail(`now: ${options.now} is not a Date after 1970`)
+  if (options.now !== undefined && !(timeMs(options.now) > 0)) fail(`now: ${options.now} is not a time after 1970`)
   if (storage !== "memory" && typeof storage?.directory !== "string")
     fail(`storage: write "memory", or { directory: "some/path" }`)
 }

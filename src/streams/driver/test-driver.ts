@@ -23,6 +23,7 @@ import type { ByteStore } from "../state/byte-store.js"
 import { MemoryStore } from "../state/memory-store.js"
 import { findStore, type Queryable, type ReaderOf, storeReader } from "../stores/queries.js"
 import { problemOf } from "../../client/producer/record-problems.js"
+import { timeMs } from "../../client/options/time.js"
 
 export interface TestDriverOptions {
   /** Of each topic, or by the name of the topic. With several, a test shows errors of partitioning. Default: 1. */
@@ -257,9 +258,10 @@ export class TestDriver {
       for (const record of [records].flat() as TypedProducerRecord<SentK, SentV>[]) {
         const encoded = await topic.encode(record)
         // Other clients can write a negative time, so a test may send one.
-        const problem = problemOf((encoded.timestamp ?? 0) < 0 ? { ...encoded, timestamp: 0 } : encoded)
+        const problem = problemOf(timeMs(encoded.timestamp) < 0 ? { ...encoded, timestamp: 0 } : encoded)
         if (problem !== undefined) throw new ConfigError(problem)
-        const { key = null, value, headers = [], partition, timestamp = this.#now } = encoded
+        const { key = null, value, headers = [], partition } = encoded
+        const timestamp = timeMs(encoded.timestamp ?? this.#now)
         if (partition !== undefined) wholeNumber("partition", partition, 0, this.#partitions(topic.name) - 1)
         this.#append({ topic: topic.name, partition, key, value, timestamp, headers: listOf(headers) })
         await this.#processAll()

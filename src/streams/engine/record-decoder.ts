@@ -6,6 +6,7 @@ import type { Failure } from "../errors.js"
 import type { TimestampExtractor, TopicUse } from "../plan/graph.js"
 import { isThenable } from "../stores/store-codec.js"
 import { type Message, message } from "./step.js"
+import { type Time, timeMs } from "../../client/options/time.js"
 
 export class Refused {
   constructor(
@@ -52,22 +53,23 @@ export class RecordDecoder {
     partitionTime: number,
     timeMax: number,
   ): Message | Refused | undefined {
-    let time = record.timestamp
+    let given: Time = record.timestamp
     if (this.extractor !== undefined) {
       const { key, value } = decoded
       try {
-        time = this.extractor(
-          { topic: record.topic, key, value, timestamp: time, headers: record.headers },
+        given = this.extractor(
+          { topic: record.topic, key, value, timestamp: record.timestamp, headers: record.headers },
           partitionTime,
         )
       } catch (error) {
         return new Refused("timestamp", error)
       }
-      if (time < 0) return undefined
+      if (timeMs(given) < 0) return undefined
     }
+    const time = timeMs(given)
     if (!Number.isSafeInteger(time) || time < 0)
       return refusedTime(
-        `${String(time)} is not a time in milliseconds since 1970. The option \`timestamp\` of the source can compute one`,
+        `${String(given)} is not a time in milliseconds since 1970. The option \`timestamp\` of the source can compute one`,
       )
     if (time > timeMax)
       return refusedTime(

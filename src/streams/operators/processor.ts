@@ -7,6 +7,7 @@ import { TopologyError } from "../errors.js"
 import type { StoreSpec } from "../plan/graph.js"
 import { checkedTime } from "../stores/key-value-store.js"
 import { noHeaders } from "../stores/logged-store.js"
+import type { Time } from "../../client/options/time.js"
 
 export interface StreamRecord<K, V> {
   readonly key: K
@@ -19,7 +20,7 @@ export interface StreamRecord<K, V> {
 export interface Output<K, V> {
   readonly key: K
   readonly value: V
-  readonly timestamp?: number | undefined
+  readonly timestamp?: Time | undefined
   readonly headers?: readonly Header[] | undefined
 }
 

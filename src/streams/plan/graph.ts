@@ -6,6 +6,7 @@ import type { StoredPart } from "../formats/stored-codec.js"
 import type { ByteStore } from "../state/byte-store.js"
 import type { StoreAccess } from "../stores/logged-store.js"
 import type { AnyCodec } from "../stores/store-codec.js"
+import type { Time } from "../../client/options/time.js"
 
 export type StoreKind = "keyValue" | "versioned" | "window" | "session" | "internal"
 
@@ -62,7 +63,7 @@ export interface SourceRecord<K, V> {
   readonly headers: ConsumerRecord["headers"]
 }
 
-export type TimestampExtractor<K = unknown, V = unknown> = (record: SourceRecord<K, V>, partitionTime: number) => number
+export type TimestampExtractor<K = unknown, V = unknown> = (record: SourceRecord<K, V>, partitionTime: number) => Time
 
 export interface GraphNode {
   /** Unique in the topology. */

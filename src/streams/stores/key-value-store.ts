@@ -14,6 +14,7 @@ import {
 } from "./logged-store.js"
 import { unchanged } from "./store-codec.js"
 import { refuseUnknownOptions } from "../../client/options/unknown-options.js"
+import { type Time, timeMs } from "../../client/options/time.js"
 
 /** Both ends are included. Keys are compared by their bytes. */
 export interface KeyRange<K> {
@@ -41,7 +42,7 @@ export interface KeyValueReader<K, V> {
 
 export interface KeyValueStore<K, V> extends KeyValueReader<K, V> {
   /** Stores a value. null deletes the key. The default of `timestamp` is the time of the record in work. */
-  put(key: K, value: V | null, timestamp?: number): void
+  put(key: K, value: V | null, timestamp?: Time): void
   /** Removes a key with its value. */
   delete(key: K): void
 }
@@ -104,7 +105,7 @@ export class KeyValues<K = unknown, V = unknown> extends LoggedStore implements 
       }
   }
 
-  put(key: K, value: V | null, timestamp?: number): void {
+  put(key: K, value: V | null, timestamp?: Time): void {
     const now = this.access.writeTime()
     this.store(this.idOf(key), this.encoded(value), checkedTime(timestamp ?? now))
   }
@@ -114,8 +115,9 @@ export class KeyValues<K = unknown, V = unknown> extends LoggedStore implements 
   }
 }
 
-export function checkedTime(time: number): number {
-  if (Number.isSafeInteger(time) && time >= 0) return time
+export function checkedTime(time: Time): number {
+  const ms = timeMs(time)
+  if (Number.isSafeInteger(ms) && ms >= 0) return ms
   throw new Error(`${String(time)} is not a time: it must be a whole number of milliseconds, and not negative`)
 }
 

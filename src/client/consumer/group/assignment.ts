@@ -23,7 +23,7 @@ export interface AssignmentOptions {
   readonly groupId: string
   readonly rebalanceTimeoutMs: number
   readonly autoCommitIntervalMs: number | undefined
-  readonly until?: Until | undefined
+  readonly until?: Until<number> | undefined
 }
 
 export interface AssignmentParts {

@@ -43,6 +43,7 @@ import { TransactionalReading } from "./transactional-reading.js"
 import { WaitForPartitions } from "./wait-for-partitions.js"
 import { refuseUnknownOptions } from "../../options/unknown-options.js"
 import { checkedTime, type Reset } from "../../options/options.js"
+import type { Time } from "../../options/time.js"
 
 export interface GroupConsumerOptions extends ReaderOptions, MembershipOptions, CommitsOptions {
   readonly groupId: string
@@ -406,7 +407,7 @@ export class GroupConsumer<R = ConsumerRecord> extends RecordReader<R> {
     this.#processed.work?.pauseChanged(position)
   }
 
-  override seek(topic: string, partition: number, to: bigint | Reset): void {
+  override seek(topic: string, partition: number, to: bigint | Reset<Time>): void {
     if (typeof to !== "bigint") checkedTime("seek", to)
     this.#processed.forgetRecords(this.positionOf(topic, partition))
     super.seek(topic, partition, to)

@@ -22,6 +22,7 @@ import type { BatchEnd } from "./key-entries.js"
 import { expected, type KeyedBatch, placeIn } from "./key-history.js"
 import { askBroker, mayHaveArrived, withRetries } from "./retries.js"
 import type { Tracing } from "../../../client/tracing/tracing.js"
+import { timeMs } from "../../../client/options/time.js"
 
 export interface SentBatch {
   /** Undefined: no record is known to be stored. */
@@ -136,7 +137,7 @@ function encode({ entry }: KeyedBatch, given: readonly ProducerRecord[]): Buffer
   const records = given.map((record) => (hasJobFields(record) ? withJobHeaders(record, entry.timeMs) : record))
   const batch = new ProducerBatch(Buffer.allocUnsafe(records.reduce((sum, each) => sum + bytesOf(each), 0)), 0, 0)
   for (const { key, value, headers, timestamp = entry.timeMs } of records)
-    batch.append(key, value, headers, timestamp, unobserved)
+    batch.append(key, value, headers, timeMs(timestamp), unobserved)
   batch.number(entry.producerId, entry.producerEpoch, 0)
   return batch.seal("none", undefined)
 }

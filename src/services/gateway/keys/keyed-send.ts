@@ -17,6 +17,9 @@ import { type BatchSender, bytesOf, type SentBatch } from "./batch-sender.js"
 import { emptyEnd, expected, inDoubt, isStored, type KeyedBatch, type KeyHistory, placeIn } from "./key-history.js"
 import { stepMsMax } from "./retries.js"
 import { type RequestTrace, withTrace } from "../records/request-trace.js"
+import { timeMs } from "../../../client/options/time.js"
+
+const timeOf = ({ timestamp }: ProducerRecord): number | undefined => timestamp && timeMs(timestamp)
 
 export interface KeyedRecord {
   readonly record: ProducerRecord
@@ -88,7 +91,7 @@ export class KeyedSend {
       const problem = problemOf(record)
       if (history.isOtherLine(index, digest)) this.fail(index, otherBody())
       else if (problem !== undefined) this.fail(index, new ConfigError(problem))
-      else if (batch?.end !== undefined) this.#settle(index, history.placeOf(index, record.timestamp)!)
+      else if (batch?.end !== undefined) this.#settle(index, history.placeOf(index, timeOf(record))!)
       else if (batch !== undefined) open.add(batch)
       else if (open.size === 0) fresh.push(index)
     }
@@ -160,7 +163,7 @@ export class KeyedSend {
     const errors = sent.end === undefined && end !== undefined && end.count > 0 ? [] : sent.errors
     for (const [at, index] of batch.indexes.entries()) {
       if (end !== undefined && isStored(end, at))
-        this.#settle(index, placeIn(batch, end, at, this.pending.get(index)!.record.timestamp))
+        this.#settle(index, placeIn(batch, end, at, timeOf(this.pending.get(index)!.record)))
       else if (at < errors.length) this.fail(index, errors[at]!)
     }
   }
