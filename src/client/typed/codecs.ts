@@ -12,7 +12,7 @@ import { isUnicode } from "../../core/schema/typed/inputs.js"
 import { parseJson } from "../../core/schema/typed/json.js"
 import { jsonCodecs, keyCodecs } from "./codec-origins.js"
 import type { ConsumerRecord, Headers } from "../record.js"
-import { type SchemaJson, storedText } from "./schema-json.js"
+import { droppingSchemaOf, type SchemaJson, storedText } from "./schema-json.js"
 import type { StandardSchema } from "./standard-schema.js"
 import { validateStored } from "./stored-types.js"
 import { refuseUnknownOptions } from "../options/unknown-options.js"
@@ -126,7 +126,8 @@ function jsonCodec(schema: StandardSchema | undefined, part: RecordPart, options
   if (schema === undefined)
     return { encode: (value) => printUntyped(value, part, logicalTypes), decode: (bytes) => parse(textOf(bytes)) }
   const style = { hasExponents: part === "value", hasDecimals: logicalTypes }
-  const json: SchemaJson = { schema, part, storeInput, parse, print: (value) => printSent(value, style) }
+  const dropping = storeInput ? undefined : droppingSchemaOf(schema)
+  const json: SchemaJson = { schema, dropping, part, storeInput, parse, print: (value) => printSent(value, style) }
   // Stores recognise a codec that may wait by its `async` functions.
   return {
     encode: async (value) => storedText(json, value),

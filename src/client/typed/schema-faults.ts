@@ -7,7 +7,7 @@ export type Path = readonly string[]
 
 export interface Fault {
   readonly path: Path
-  /** The schema has asked for a bigint. */
+  /** The issue names the type bigint. Without that, the schema may still want one. */
   readonly wantsBigint: boolean
   /** The outermost union around it. The items of an array have their own, because each can take another branch. */
   readonly unionPath?: Path
@@ -15,8 +15,10 @@ export interface Fault {
 
 /** The fields in which libraries report the issues of the branches of a union. */
 interface UnionIssue extends SchemaIssue {
-  /** All of them name the type here, also if the message is the program's own. */
+  /** Zod and Valibot name the type here, also if the message is the program's own. */
   readonly expected?: unknown
+  /** The same for ArkType. */
+  readonly domain?: unknown
   /** Valibot. The paths begin at the union. */
   readonly issues?: readonly SchemaIssue[]
   /** Zod 3. The paths are complete. */
@@ -25,12 +27,7 @@ interface UnionIssue extends SchemaIssue {
   readonly errors?: readonly (SchemaIssue | SchemaIssue[])[]
 }
 
-const asksForBigint = ({ expected, message }: UnionIssue): boolean =>
-  /bigint/i.test(typeof expected === "string" ? expected : message)
-
-/** The issue asks for a bigint, or has branches that may. */
-export const mayAskForBigint = (issue: UnionIssue): boolean =>
-  asksForBigint(issue) || (issue.issues ?? issue.unionErrors ?? issue.errors) !== undefined
+const asksForBigint = ({ expected, domain }: UnionIssue): boolean => expected === "bigint" || domain === "bigint"
 
 export const isIndex = (key: string): boolean => /^\d+$/.test(key)
 

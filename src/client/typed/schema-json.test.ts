@@ -69,7 +69,7 @@ test("a key keeps the order of its fields, and is refused if the schema changes 
 })
 
 test("an integer has the type that the schema declares, and is a bigint beyond 2^53 otherwise", async () => {
-  const big = "1234567890123456789"
+  const big = "1234567890123456800"
   const schema = v.looseObject({
     number: v.number(),
     small: v.nullable(v.bigint()),

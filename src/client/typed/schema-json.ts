@@ -12,6 +12,8 @@ import { validateStored } from "./stored-types.js"
 
 export interface SchemaJson {
   readonly schema: StandardSchema
+  /** See `droppingSchemaOf`. */
+  readonly dropping: StandardSchema | undefined
   readonly part: RecordPart
   readonly storeInput: boolean
   print(value: unknown): string
@@ -22,6 +24,17 @@ const advice =
   "To store the value as it is sent, and let the schema change it in each reader, use json(schema, { storeInput: true })"
 
 const dateAdvice = "If this is a Date, declare it in the schema, or send its text"
+
+/**
+ * ArkType keeps undeclared fields, so its output comes from a second schema that drops them. The given one still
+ * decides what is valid, because it may refuse such fields. Undefined: the library drops them itself.
+ */
+export function droppingSchemaOf(schema: StandardSchema): StandardSchema | undefined {
+  if (schema["~standard"].vendor !== "arktype") return undefined
+  return (schema as StandardSchema & { onDeepUndeclaredKey(how: "delete"): StandardSchema }).onDeepUndeclaredKey(
+    "delete",
+  )
+}
 
 /** For a value that `isPlain`. It is several times as fast as `structuredClone`. */
 function copyOf(value: unknown): unknown {
@@ -34,12 +47,13 @@ function copyOf(value: unknown): unknown {
 
 /** Returns the text to store. Errors: as `outputOf`; SchemaValueError. */
 export async function storedText(json: SchemaJson, value: unknown): Promise<string> {
-  const { schema, part, storeInput, print } = json
+  const { schema, dropping, part, storeInput, print } = json
   // A reader gets exactly a plain value, so its result is known. It is copied, because a schema may change its input.
   const isKept = isPlain(value)
   const input = isKept ? copyOf(value) : value
   const result = schema["~standard"].validate(value)
-  const output = outputOf("then" in result ? await result : result)
+  const valid = outputOf("then" in result ? await result : result)
+  const output = dropping === undefined ? valid : outputOf(await dropping["~standard"].validate(value))
   const changed = storeInput ? undefined : differenceOf(output, input)
   if (changed === undefined && isKept) return JSON.stringify(input)
   if (changed !== undefined && part === "key")

@@ -1,14 +1,14 @@
 /**
  * Validates stored JSON, and gives a text or an integer the type that the schema wants: `Date`, `number` or `bigint`.
  *
- * Standard Schema does not describe a schema, so the places come from its issues. A text that has the form of a stored
- * `Date` becomes one if an issue names it, and the value is validated again. In the same way a bigint becomes a number,
- * and a safe integer becomes a bigint. A union also reports the issues of its wrong branches. So if the converted value
- * is named too, the combinations of such doubtful places are tried.
+ * Standard Schema does not describe a schema, so the places come from its issues. A time of RFC 3339 becomes a `Date`
+ * if an issue names it, and the value is validated again. In the same way a bigint becomes a number if that keeps its
+ * digits, and a safe integer becomes a bigint. A union also reports the issues of its wrong branches. So if the
+ * converted value is named too, the combinations of such doubtful places are tried.
  *
  * Invariants: a value that is valid as it is stored stays unchanged. The schema has accepted each returned value.
  */
-import { faultsOf, isIndex, mayAskForBigint, type Path, type SchemaIssue, type SchemaResult } from "./schema-faults.js"
+import { faultsOf, isIndex, type Path, type SchemaIssue, type SchemaResult } from "./schema-faults.js"
 import { outputOf, type StandardSchema } from "./standard-schema.js"
 
 /** Validations of one value. Most values with dates need two. */
@@ -20,7 +20,17 @@ const wholeArraysAttempt = 8
 /** With more doubtful places in one union, the items of an array are changed together. */
 const separatePlacesMax = 6
 
-const dateForm = /^(?:\d{4}|[+-]\d{6})-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/
+/** RFC 3339, and the longer years of `toISOString`. */
+const timeForm = /^((?:\d{4}|[+-]\d{6})-\d\d-\d\d)T\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/i
+
+/** NaN: it is no such time. `Date` alone would take the 30th of February for a day in March. */
+function timeMsOf(text: string): number {
+  const day = timeForm.exec(text)?.[1]
+  return day !== undefined && new Date(day).toJSON()?.startsWith(day) ? Date.parse(text.toUpperCase()) : Number.NaN
+}
+
+const keepsDigits = (value: bigint): boolean =>
+  Number(value).toLocaleString("en", { useGrouping: false }) === `${value}`
 
 type Fields = Record<string, unknown>
 
@@ -68,17 +78,20 @@ class TypeSearch {
   readonly #unions = new Map<string, Union>()
   #attempts = 0
   #fewestCount = Number.POSITIVE_INFINITY
+  /** An integer is tried as a bigint although no issue has named that type. The issues of this attempt would mislead. */
+  #hasGuessed = false
 
   constructor(stored: unknown) {
     this.#findPlaces(stored, [])
   }
 
   #findPlaces(value: unknown, path: string[]): void {
-    if (typeof value === "string" && dateForm.test(value)) {
-      const date = new Date(value)
-      if (date.toJSON() === value) this.#add(path, () => new Date(date))
-    } else if (typeof value === "bigint") this.#add(path, () => Number(value))
-    else if (typeof value === "object" && value !== null)
+    if (typeof value === "string") {
+      const ms = timeMsOf(value)
+      if (!Number.isNaN(ms)) this.#add(path, () => new Date(ms))
+    } else if (typeof value === "bigint") {
+      if (keepsDigits(value)) this.#add(path, () => Number(value))
+    } else if (typeof value === "object" && value !== null)
       for (const key of Object.keys(value)) {
         path.push(key)
         this.#findPlaces((value as Fields)[key], path)
@@ -90,14 +103,15 @@ class TypeSearch {
     this.#places.set(idOf(path), { path: [...path], convert, isConverted: false })
   }
 
-  /** Safe integers are too many to try them all, so one is a place only if an issue asks for a bigint there. */
+  /** Safe integers are too many to try them all, so one is a place only if an issue names it. */
   #findIntegers(issues: readonly SchemaIssue[], stored: unknown): void {
     const valueAt = (path: Path): unknown => path.reduce((outer, key) => (outer as Fields | null)?.[key], stored)
     const canMend = (path: Path): boolean => this.#places.has(idOf(path)) || Number.isSafeInteger(valueAt(path))
     for (const { path, wantsBigint } of faultsOf(issues, [], canMend)) {
       const value = valueAt(path)
-      if (wantsBigint && Number.isSafeInteger(value) && !this.#places.has(idOf(path)))
-        this.#add(path, () => BigInt(value as number))
+      if (!Number.isSafeInteger(value) || this.#places.has(idOf(path))) continue
+      this.#add(path, () => BigInt(value as number))
+      this.#hasGuessed ||= !wantsBigint
     }
   }
 
@@ -118,10 +132,10 @@ class TypeSearch {
     if (issues.length < this.#fewestCount) {
       this.#fewestCount = issues.length
       this.fewestIssues = issues
-    } else if (this.#attempts === 2 && this.#unions.size === 0)
+    } else if (this.#attempts === 2 && this.#unions.size === 0 && !this.#hasGuessed)
       // The schema may want a text or a date, and refuse this one. Only one of the two attempts shows why.
       this.fewestIssues = [...issues, ...this.fewestIssues]
-    if (issues.some(mayAskForBigint)) this.#findIntegers(issues, stored)
+    this.#findIntegers(issues, stored)
     const { size } = this.#places
     if (size === 0 || this.#attempts >= attemptsMax || (this.#attempts - 1) * size > effortMax) return false
     const faults = faultsOf(issues, [], (path) => this.#places.has(idOf(path)))

@@ -51,9 +51,11 @@ test("a schema decides the type of a large integer in a store", () => {
   )
   for (const text of ["9007199254740993", "1152921504606847000"])
     assert.deepEqual(
-      [v.bigint(), coerced, v.number()].map((schema) => read(schema, text)),
-      [BigInt(text), BigInt(text), Number(text)],
+      [v.bigint(), coerced].map((schema) => read(schema, text)),
+      [BigInt(text), BigInt(text)],
     )
+  assert.equal(read(v.number(), "1152921504606847000"), 2 ** 60)
+  assert.throws(() => read(v.number(), "9007199254740993"), /cannot be decoded/)
 })
 
 test("a large number in a store stays a number when its schema gets a field", () => {
