@@ -119,7 +119,7 @@ export function postgres(
   const parts = { client, database, layouts, recordBytesMax: bytesMax, newEventId: eventIds(env) }
   const once = new Once(parts, transactions, keepMs)
   const relayTables = new RelayTables(database, layouts, env.timers)
-  const unsentJobs = client.outboxes.add(new UnsentJobs(given, schema, relayTables))
+  const unsentJobs = client.outboxes.add(new UnsentJobs(env, given, schema, relayTables))
   // A typed topic keeps the order of its records for each sender, so a transaction always gets the same one.
   const outboxes = new WeakMap<Transaction, Outbox>()
   return {

@@ -2,6 +2,8 @@
  * Finds the jobs of waiters in the outbox. A store has one statement of each kind at a time, and the questions that
  * come meanwhile share the next one.
  */
+import type { Env } from "../../core/env/env.js"
+import { inBackground } from "../background.js"
 import type { JobOutbox, UnsentJob } from "../queue/outbox-check.js"
 import type { KeyedRow, RelayTables } from "./relay-tables.js"
 
@@ -12,13 +14,16 @@ class SharedStatement<Question, Answer> {
   #isRunning = false
 
   /** `run` returns the answers in the order of the questions. */
-  constructor(private readonly run: (questions: Question[]) => Promise<Answer[]>) {}
+  constructor(
+    private readonly env: Env,
+    private readonly run: (questions: Question[]) => Promise<Answer[]>,
+  ) {}
 
   /** The statement begins after this call. */
   ask(question: Question): Promise<Answer> {
     const call = { ...Promise.withResolvers<Answer>(), question }
     this.#waiting.push(call)
-    if (!this.#isRunning) void this.#runAll()
+    if (!this.#isRunning) inBackground(this.env, "looking for jobs in an outbox", this.#runAll())
     return call.promise
   }
 
@@ -44,12 +49,13 @@ export class UnsentJobs implements JobOutbox {
 
   /** `database`: as the program has given it. */
   constructor(
+    env: Env,
     readonly database: object,
     readonly schema: string | undefined,
     tables: RelayTables,
   ) {
-    this.#newest = new SharedStatement((wanted) => tables.newestJobs(wanted))
-    this.#isDeleted = new SharedStatement(async (ids) => {
+    this.#newest = new SharedStatement(env, (wanted) => tables.newestJobs(wanted))
+    this.#isDeleted = new SharedStatement(env, async (ids) => {
       const left = new Set(await tables.idsAmong(ids))
       return ids.map((id) => !left.has(id))
     })

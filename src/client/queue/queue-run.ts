@@ -329,7 +329,8 @@ export class QueueRun implements Taker {
     const report = job.returned && this.parts.member.results!.of(job.returned.result, job.record, this.#stopping.signal)
     if (!(report instanceof Promise)) return void this.#accept(job, report)
     // The codec is code of the program too, but `timeout` is over with the handler.
-    void this.handlers.call(async () => this.#accept(job, await report), undefined)
+    const accepted = Promise.resolve(this.handlers.call(async () => this.#accept(job, await report), undefined))
+    inBackground(this.parts.env, "reporting a result", accepted, (defect) => this.fail(defect))
   }
 
   #accept(job: Job, report: Report | undefined): void {

@@ -1,5 +1,6 @@
 /** Gives each assigned partition of a member to the session with its leader, and reports missing topics. */
 import { type Uuid, zeroUuid } from "../../core/base/ids.js"
+import { inBackground } from "../background.js"
 import { MissingTopics } from "../consumer/missing-topics.js"
 import type { TopicPartition } from "../consumer/record-reader.js"
 import type { SharePartition } from "./share-partition.js"
@@ -76,7 +77,7 @@ export class Routes {
       this.#topics.set(topic, { topicId: zeroUuid, isReady: false })
       this.host.failed(error)
     }
-    this.beforeNewTopic().then(prepared, failed)
+    inBackground(this.host.env, "preparing a queue for a new topic", this.beforeNewTopic().then(prepared, failed))
     return false
   }
 
