@@ -6,11 +6,10 @@ import { ConfigError, optionError } from "../errors.js"
 /** `Temporal.Duration`, for projects whose types lack Temporal. */
 interface TemporalDuration {
   readonly [Symbol.toStringTag]: "Temporal.Duration"
-  readonly years: number
-  readonly months: number
-  readonly weeks: number
-  total(unit: "milliseconds"): number
 }
+
+type DurationParts = TemporalDuration &
+  Record<"years" | "months" | "weeks", number> & { total(unit: "milliseconds"): number }
 
 export type Duration = number | string | TemporalDuration
 
@@ -22,7 +21,8 @@ function msOf(duration: Duration): number {
   if (typeof duration === "number") return duration
   if (typeof duration === "string") return textDurationMs(duration.toLowerCase()) ?? Number.NaN
   if (duration?.[Symbol.toStringTag] !== "Temporal.Duration") return Number.NaN
-  return duration.years || duration.months || duration.weeks ? Number.NaN : duration.total("milliseconds")
+  const parts = duration as DurationParts
+  return parts.years || parts.months || parts.weeks ? Number.NaN : parts.total("milliseconds")
 }
 
 /** Returns milliseconds. Errors: ConfigError. */

@@ -44,7 +44,7 @@ export function eventId({ group, record }: ReadRecord): string | undefined {
   )
 }
 
-/** Returns the id of a record with the program's own id. The content is no part of it, because a retry may change it. */
+/** Returns the id of a record with the program's own id. It omits the content, which a retry may change. */
 export const ownId = ({ group, record }: ReadRecord, id: string): string =>
   createHash("sha256")
     .update(JSON.stringify([group, record.topic, id]))

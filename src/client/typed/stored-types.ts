@@ -78,7 +78,7 @@ class TypeSearch {
   readonly #unions = new Map<string, Union>()
   #attempts = 0
   #fewestCount = Number.POSITIVE_INFINITY
-  /** An integer is tried as a bigint although no issue has named that type. The issues of this attempt would mislead. */
+  /** An integer is tried as a bigint although no issue has named that type. Later issues would mislead. */
   #hasGuessed = false
 
   constructor(stored: unknown) {
