@@ -130,7 +130,7 @@ test("reading ends if the log loses its end before it is read", () =>
 
 test("an invalid end is refused", () =>
   inWorld(async ({ client }) => {
-    for (const until of ["end", null, 5n, { offset: 5 }, { timestamp: new Date() }, { timestamp: 1, offset: 1n }])
+    for (const until of ["end", null, 5n, { offset: 5 }, { timestamp: "2027" }, { timestamp: 1, offset: 1n }])
       assert.throws(() => client().consumer({ topics: ["t"], until } as never), { message: /^until: / })
   }))
 

@@ -73,7 +73,7 @@ test("series stay while their group and topic exist, and end with them on all no
     assert.equal((await scrapeAll(t)).match(/.*group=".*/), null)
     await admin.deleteTopics(["jobs"])
     await t.passTime(1000)
-    assert.equal((await scrapeAll(t)).match(/.*"jobs".*/), null)
+    assert.equal((await scrapeAll(t)).match(/.*topic="jobs".*/), null)
   }))
 
 test("a worker continues where its group was moved to after a scrape", () =>

@@ -23,6 +23,8 @@ class Place {
   passed = 0
   /** After the records of the last poll. */
   polledEnd = 0
+  /** The offset of the last seek, until the next records are polled. A commit beyond it may be refused. */
+  soughtTo = Number.POSITIVE_INFINITY
   isHeld = false
   hasStart = false
 }
@@ -107,6 +109,7 @@ class Caller {
       assert.ok(messages.every(({ offset }, index) => offset === place.records[place.records.indexOf(first) + index]))
       Object.assign(place, { polledEnd: Number(messages.at(-1)!.offset) + 1, isHeld: this.#holds, isExact: true })
       place.next = this.#holds ? first : place.polledEnd
+      place.soughtTo = Number.POSITIVE_INFINITY
     }
     if (this.hasCopies) await this.#checkCommits()
   }
@@ -131,7 +134,9 @@ class Caller {
     const ends = this.#places.map(({ polledEnd }) => Math.max(0, polledEnd - (how === "some" ? 1 : 0)))
     const offsets = (this.#lastCommit = how === "again" ? this.#lastCommit : { ...ends })
     const given = Object.entries(offsets).map(([key, offset]) => ({ place: this.#places[Number(key)]!, offset }))
-    const isOdd = given.some(({ place, offset }) => offset > (place.isHeld ? place.polledEnd : place.next))
+    const isOdd = given.some(
+      ({ place, offset }) => offset > (place.isHeld ? place.polledEnd : Math.min(place.next, place.soughtTo)),
+    )
     const body = { offsets: { t: offsets }, ...this.#own }
     if (!(await this.#ask("/consumers/g/offsets", body, this.#subscriptions === 0 || isOdd))) return
     for (const { place, offset } of given) {
@@ -151,7 +156,7 @@ class Caller {
     const offset = this.random.int(place.end + 2)
     const body = { topic: "t", partition, offset, ...this.#own }
     if (!(await this.#ask("/consumers/g/seek", body, offset > place.end))) return
-    Object.assign(place, { next: offset, isExact: true, isHeld: false, hasStart: true })
+    Object.assign(place, { next: offset, soughtTo: offset, isExact: true, isHeld: false, hasStart: true })
     place.passed = Math.max(place.passed, offset)
   }
 }
