@@ -102,7 +102,7 @@ export class AsideReads {
         open.records = chunk.recordsFrom(wanted)
       const { done, value } = open.records.next()
       const offset = done ? chunk.last + 1 : value.offset
-      // The log no longer has these jobs.
+      // The log lacks these jobs.
       for (; wanted < offset; wanted = cursor.from(wanted + 1)) this.loaded.window.drop(wanted)
       from = done ? offset : offset + 1
       if (done || wanted > offset) continue

@@ -254,7 +254,7 @@ export class ShareSession {
 
   #reported(tenants: readonly TenantReport[]): void {
     const held: Lock[] = []
-    // The broker has not counted a job whose result is on its way.
+    // The broker has not counted a job whose result is being sent.
     if (tenants.length > 0)
       for (const { locks } of this.#locked) for (const lock of locks.values()) if (!lock.awaitsResult) held.push(lock)
     this.host.reports.set(this, tenants, held, this.host.env.clock.monotonicMs())
