@@ -73,13 +73,13 @@ export async function checkPlaces(world: World, site: JobsSite, options: PlacesO
     return queue
   })
   const sharesOver = async (ms: number, meanwhile = (): void => {}) => {
-    const shares = { slow: 0, quick: 0 }
+    const heldMs = { slow: 0, quick: 0 }
     for (let passedMs = 0; passedMs < ms; passedMs += sampleMs) {
       meanwhile()
       await world.sleep(sampleMs)
-      for (const tenant of ["slow", "quick"] as const) shares[tenant] += (running[tenant] * sampleMs) / ms / places
+      for (const tenant of ["slow", "quick"] as const) heldMs[tenant] += running[tenant] * sampleMs
     }
-    return shares
+    return { slow: heldMs.slow / (ms * places), quick: heldMs.quick / (ms * places) }
   }
   const demand = (what: keyof typeof shareMin, share: number): void => {
     if (share < shareMin[what]) throw new ViolationError(`places: the share "${what}" is only ${share.toFixed(2)}`)
